@@ -57,6 +57,27 @@ const ways = {
     }),
 };
 
+test('the number of validations does not grow with the entries of a record', async () => {
+  const entry = z.object({
+    on: z.stringbool(),
+    to: z.email().toLowerCase(),
+    d: z.number().default(0),
+  });
+  const validationsFor = async (length: number): Promise<number> => {
+    let count = 0;
+    const schema = z.preprocess((value) => (count++, value), z.record(z.string(), entry));
+    const entries = Array.from({ length }, (_, at) => [
+      `k${at}`,
+      { on: 'yes', to: 'A@example.com' },
+    ]);
+    await client.kv.put('k', JSON.stringify(Object.fromEntries(entries)));
+    await ways.update(view(json(schema)), (old) => ({ ...old }));
+    expect(await stored()).toContain('"k1":{"on":"yes","to":"A@example.com","d":0}');
+    return count;
+  };
+  expect(await validationsFor(100)).toBe(await validationsFor(2));
+});
+
 describe('64-bit integers', () => {
   const user = `{"id":${ID},"visits":1}`;
   const read = async (codec: unknown, value: string): Promise<unknown> => {
@@ -464,7 +485,7 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       sorted,
       '{"l":[{"a":2,"b":"B"},{"a":1,"b":"A"}]}',
       (old) => ({ l: listOf(old).map((each) => ({ ...each, a: Number(each['a']) + 10 })) }),
-      /"l.0" comes from an array that the schema may have reordered/,
+      /"l.0" may have been moved by the schema/,
     ],
     [
       'a change after which the schema filters an element out',
@@ -507,7 +528,7 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       }),
       '{"l":[{"a":2.1,"b":"B"},{"a":1.1,"b":"A"}]}',
       (old) => ({ l: listOf(old).map((each) => ({ ...each, a: Number(each['a']) + 10 })) }),
-      /"l.0" differs from a sibling only in fields that the schema converts/,
+      /"l.0" loses the converted fields that tell it from a similar object/,
     ],
     [
       'the same if the elements also have a field that does not tell them apart',
@@ -518,7 +539,7 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       }),
       '{"l":[{"d":0,"a":2.1,"b":"B"},{"d":0,"a":1.1,"b":"A"}]}',
       (old) => ({ l: listOf(old).map((each) => ({ ...each, a: Number(each['a']) + 10 })) }),
-      /"l.0" differs from a sibling only in fields that the schema converts/,
+      /"l.0" loses the converted fields that tell it from a similar object/,
     ],
     [
       'a change of rounded elements that a field tells apart',
@@ -534,7 +555,50 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
         .transform(({ p, q }) => (p.a < q.a ? { p, q } : { p: q, q: p })),
       '{"p":{"a":2,"b":"B"},"q":{"a":1,"b":"A"}}',
       (old) => ({ p: { ...(old['p'] as Doc), a: 0 }, q: { ...(old['q'] as Doc), a: 5 } }),
-      /"p" differs from a sibling only in fields that the schema converts/,
+      /"p" may have been moved by the schema/,
+    ],
+    [
+      'a filter of elements that the schema has sorted by a field with a default',
+      z.object({
+        l: z.array(z.object({ a: n.default(0) })).transform((l) => l.toSorted((x, y) => y.a - x.a)),
+      }),
+      '{"l":[{"b":"A"},{"a":1,"b":"B"}]}',
+      (old) => ({ l: listOf(old).slice(0, 1) }),
+      /"l.0" may have been moved by the schema/,
+    ],
+    [
+      'the same by an optional field',
+      z.object({
+        l: z
+          .array(z.object({ a: n.optional() }))
+          .transform((l) => l.toSorted((x, y) => (y.a ?? 0) - (x.a ?? 0))),
+      }),
+      '{"l":[{"b":"A"},{"a":1,"b":"B"}]}',
+      (old) => ({ l: listOf(old).slice(0, 1) }),
+      /"l.0" may have been moved by the schema/,
+    ],
+    [
+      'a change beside a converted field, which alone tells two objects apart',
+      z.record(z.string(), z.object({ t: z.string().transform(parseFloat), d: n })),
+      '{"p":{"t":"5s","d":3,"b":"A"},"q":{"t":"9s","d":3,"b":"B"}}',
+      (old) => ({ ...old, p: { ...(old['p'] as Doc), d: 4 } }),
+      '{"p":{"t":"5s","d":4,"b":"A"},"q":{"t":"9s","d":3,"b":"B"}}',
+    ],
+    [
+      'a filter of elements with a text that the schema parses',
+      z.object({
+        l: z.array(z.object({ t: z.string().transform((t) => JSON.parse(t) as unknown) })),
+      }),
+      '{"l":[{"t":"[1]","b":"A"},{"t":"[2]","b":"B"}]}',
+      (old) => ({ l: listOf(old).slice(1) }),
+      '{"l":[{"t":"[2]","b":"B"}]}',
+    ],
+    [
+      'a change beside a URL in another spelling',
+      z.object({ u: z.url().transform((u) => new URL(u)), d: n }),
+      '{"u":"https://example.com","d":1}',
+      (old) => ({ ...old, d: 2 }),
+      '{"u":"https://example.com","d":2}',
     ],
     [
       'an append to elements that differ only in converted and hidden fields',

@@ -81,6 +81,7 @@ const PARSED: Origin = {
   isExact: true,
   hides: false,
   isConverted: false,
+  isAltered: false,
 };
 
 export class Edits<Value, Input> {

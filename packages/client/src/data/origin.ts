@@ -17,6 +17,8 @@ export interface Origin {
   readonly hides: boolean;
   /** Whether the schema has changed more than the spelling of a stored value other than null, at any depth. */
   readonly isConverted: boolean;
+  /** The same, but a default counts too. */
+  readonly isAltered: boolean;
 }
 
 /** Whether more than a spelling is lost if an object is taken for a new one. */
@@ -47,11 +49,12 @@ export function textOf(given: unknown, parts?: Origin['parts']): string | undefi
   return `{${fields}}`;
 }
 
-/** Whether `value` is `stored` but for the digits of a number, the form of a time, or the outer spaces and the case of a text. */
+/** Whether `value` is `stored` but for the digits of a number, the form of a time or a URL, or the outer spaces and the case of a text. */
 export function isSpelling(stored: unknown, value: unknown): boolean {
   const from = isLiteral(stored) ? Number(stored.rawJSON) : stored;
   const to = jsonOf(value) ?? null;
   if (Object(from) === from || Object(to) === to) return textOf(from) === textOf(to);
+  if (value instanceof URL) return URL.parse(String(from))?.href === to;
   if (typeof to === 'boolean' && from === Number(to)) return true;
   const [a = '', b = ''] = [from, to].map((each) => String(each).trim().toLowerCase());
   if (a === b || (a !== '' && b !== '' && Number(a) === Number(b))) return true;
@@ -90,29 +93,38 @@ export const lengthOf = (value: unknown): number => (Array.isArray(value) ? valu
 /** Gives all spellings of a value the same form. */
 function plain(value: unknown): unknown {
   const json = jsonOf(value);
-  const text = String(isLiteral(json) ? json.rawJSON : isContainer(json) ? textOf(json) : json);
+  // The prefix tells an array from the text that a schema has parsed it from.
+  if (isContainer(json)) return `\0${textOf(json)}`;
+  const text = String(isLiteral(json) ? json.rawJSON : json);
   return Number(text) || (/^\d{4}-/.test(text) && Date.parse(text)) || text.trim().toLowerCase();
 }
 
 /**
- * Whether the schema has moved the elements of an array, as one that sorts them does. Their indexes then do not say which stored
- * element each one is. A conversion makes new values, whereas after a move a value that has left its index shows at another.
+ * Whether the schema has moved the objects within an array or an object, as one that sorts them does. Their places then do not say which
+ * stored object each one is. A conversion or a default makes a new value, whereas after a move the value of a field is missing in its
+ * own place, and shows in that of a sibling.
  */
-function isReordered(stored: Fields, value: Fields, parts: ReadonlyMap<string, Origin>): boolean {
-  const [before, after] = [new Set(), new Set()];
-  function collect(from: unknown, to: unknown, inner: Origin['parts']): void {
-    for (const [name, part] of inner ?? []) {
-      if (!part.isConverted) continue;
-      const [was, is] = [fieldOf(from, name), fieldOf(jsonOf(to), name)];
-      if (part.parts) collect(was, is, part.parts);
-      else if (!isContainer(was) && !isContainer(jsonOf(is))) {
-        before.add(plain(was));
-        after.add(plain(is));
-      }
+function isReordered(json: Fields, parts: ReadonlyMap<string, Origin>): boolean {
+  const siblings = [...parts].filter(([, part]) => part.parts);
+  if (siblings.length < 2) return false;
+  const arrived = new Map<string, Set<unknown>>();
+  function collect(shown: unknown, origin: Origin): void {
+    for (const [name, part] of origin.parts ?? []) {
+      if (!part.isAltered) continue;
+      const value = fieldOf(jsonOf(shown), name);
+      if (part.parts) collect(value, part);
+      else arrived.set(name, (arrived.get(name) ?? new Set()).add(plain(value)));
     }
   }
-  collect(stored, value, parts);
-  return [...before].some((each) => after.has(each));
+  const hasLeft = (name: string, stored: unknown): boolean =>
+    arrived.get(name)?.has(plain(stored)) === true;
+  const lacks = ({ stored, hidden, parts: fields }: Origin): boolean =>
+    hidden.some((name) => hasLeft(name, fieldOf(stored, name))) ||
+    [...(fields ?? [])].some(([name, part]) =>
+      part.parts ? !part.isExact && lacks(part) : part.isConverted && hasLeft(name, part.stored),
+    );
+  for (const [name, part] of siblings) collect(json[name], part);
+  return arrived.size > 0 && siblings.some(([, part]) => lacks(part));
 }
 
 /**
@@ -158,7 +170,7 @@ export class Origins {
   readonly guarded: Origin[] = [];
   /** The names of the fields that the function sees in objects with hidden fields. */
   readonly #namesBesideHidden = new Set<string>();
-  /** The origins within arrays that the schema has reordered. Their stored JSON may be that of another element. */
+  /** The origins within objects that the schema has reordered. Their stored JSON may be that of a sibling. */
   readonly misplaced: Set<Origin> = new Set();
   /** The objects that the schema may have exchanged, by themselves and by the origins within them. */
   readonly doubtful: Map<Origin, Origin> = new Map();
@@ -183,6 +195,7 @@ export class Origins {
     let hides = hidden.length > 0;
     let isExact = !hides;
     let isConverted = false;
+    let isAltered = false;
     let needsMark = hides;
     for (const name of Object.keys(json)) {
       const field = thawed(json[name]);
@@ -192,10 +205,11 @@ export class Origins {
       hides ||= part.hides;
       isExact &&= part.isExact;
       isConverted ||= part.isConverted;
+      isAltered ||= part.isAltered;
       needsMark ||= part.isConverted || losesDigits(part);
       if (hidden.length > 0) this.#namesBesideHidden.add(name);
     }
-    if (isConverted && Array.isArray(json) && isReordered(stored, json, parts))
+    if (isAltered && (hides || (isConverted && Array.isArray(json))) && isReordered(json, parts))
       for (const inner of this.guarded.slice(guardedBefore)) this.misplaced.add(inner);
     if (isConverted && hides) for (const part of exchangeable(parts)) this.#doubt(part, part);
     const origin = {
@@ -206,6 +220,7 @@ export class Origins {
       isExact,
       hides,
       isConverted,
+      isAltered,
     };
     this.known.set(value, origin);
     if (isGuarded(origin)) this.guarded.push(origin);
@@ -237,6 +252,7 @@ export class Origins {
       isExact,
       hides: false,
       isConverted,
+      isAltered: isConverted || stored === undefined || (stored === null && !isExact),
     };
     if (stored !== undefined && typeof value === 'object') this.known.set(value, origin);
     return origin;

@@ -20,6 +20,7 @@ import {
   type Origin,
   type Origins,
 } from './origin.js';
+import { refusedPaths } from './schema.js';
 import { attempt, isContainer, jsonOf, strictJson, type Fields } from './strict-json.js';
 
 /** A scalar of the new value, or an object that the schema has made as a whole. It has an `origin` if it is unchanged. */
@@ -42,6 +43,12 @@ function change(leaves: readonly Leaf[], valueOf: (leaf: Leaf) => unknown): () =
   };
 }
 
+function keepsConverted({ isConverted, parts, text }: Origin, value: unknown): boolean {
+  if (!isConverted) return true;
+  if (parts === undefined) return text === textOf(value);
+  return [...parts].every(([name, part]) => keepsConverted(part, fieldOf(jsonOf(value), name)));
+}
+
 /** What the result was made from: the schema's output, or `kv.json()`. It may be `either` if it was rebuilt after a call of that. */
 export type Source = 'schema' | 'stored' | 'either';
 
@@ -58,7 +65,7 @@ class Copier {
   readonly #renewed = new Set<Place>();
   /** The new objects and arrays that `#refuseMovedClone` has not examined, by their paths. */
   readonly #unexamined = new Map<string, Newcomer>();
-  /** The doubtful objects that the new value holds unchanged. They are stored as they were, so a wrong match mixes nothing up. */
+  /** The doubtful objects that keep their converted fields. Those are stored as they were, so the schema would reveal a wrong match. */
   readonly #intact = new Set<Origin>();
 
   constructor(origins: Origins, usage: Usage) {
@@ -138,13 +145,13 @@ class Copier {
   /** Refuses an object that may not be the one that is stored in its place, because it would get another's hidden fields. */
   #refuseMisplaced(origin: Origin, value: unknown, path: Path): void {
     if (this.#origins.misplaced.has(origin))
-      throw new Unclear(path, 'comes from an array that the schema may have reordered');
+      throw new Unclear(path, 'may have been moved by the schema, as by a sort');
     const whole = this.#origins.doubtful.get(origin);
-    if (whole === origin && origin.text === textOf(value)) this.#intact.add(origin);
+    if (whole === origin && keepsConverted(origin, value)) this.#intact.add(origin);
     else if (whole && (whole === origin || !this.#intact.has(whole)))
       throw new Unclear(
         path,
-        'differs from a sibling only in fields that the schema converts, so the schema may have exchanged them',
+        'loses the converted fields that tell it from a similar object, and the schema may have exchanged the two',
       );
   }
 
@@ -297,6 +304,36 @@ function byField(leaves: readonly Leaf[]): Leaf[][] {
   return [...fields.values()];
 }
 
+/**
+ * Tries other values for the leaves, and yields the groups in which the schema accepts them, with its output. The other leaves get their
+ * stored values back. Each trial validates the whole value, so the leaves that an error names get no trial of their own.
+ */
+function* accepted(
+  leaves: readonly Leaf[],
+  valueOf: (leaf: Leaf) => unknown,
+  read: () => unknown,
+): Generator<readonly [some: readonly Leaf[], output: unknown]> {
+  const named = new Set<string>();
+  function trial(some: readonly Leaf[]): [readonly Leaf[], unknown] | undefined {
+    set(some, valueOf);
+    try {
+      return [some, some.length > 0 ? read() : undefined];
+    } catch (error) {
+      for (const path of refusedPaths(error)) named.add(path.join('\0'));
+      set(some, ({ origin }) => origin?.stored);
+      return undefined;
+    }
+  }
+  const all = trial(leaves);
+  const rest = all ? [] : leaves.filter(({ path }) => !named.has(path.join('\0')));
+  const together = all ?? (rest.length < leaves.length ? trial(rest) : undefined);
+  if (together) yield together;
+  for (const field of together ? [] : byField(rest)) {
+    const result = trial(field);
+    if (result) yield result;
+  }
+}
+
 /** Refuses a value of `catch` that looks like a spelling, as `user` does for `USER`. Such a field reads the same whatever is stored. */
 function refuseCaught(leaves: readonly Leaf[], read: () => unknown): void {
   const respelled = leaves.filter(
@@ -306,9 +343,7 @@ function refuseCaught(leaves: readonly Leaf[], read: () => unknown): void {
       !origin.isExact &&
       !origin.isConverted,
   );
-  for (const field of byField(respelled)) {
-    set(field, () => '\0');
-    const output = attempt(read);
+  for (const [field, output] of accepted(respelled, () => '\0', read)) {
     set(field, ({ origin }) => origin?.stored);
     const caught = field.find((leaf) => shownAt(output, leaf) === leaf.value);
     if (caught) throw new Unclear(caught.path, REPLACED);
@@ -317,15 +352,9 @@ function refuseCaught(leaves: readonly Leaf[], read: () => unknown): void {
 
 /** Stores defaults, and refuses what the schema has replaced or would convert again. Returns what the value then reads as. */
 function checkLeaves(leaves: readonly Leaf[], read: () => unknown, isExempt: boolean): unknown {
-  /** Writes the leaves as they were returned, unless the schema refuses that as input. Returns those that it has written. */
-  function offer(some: Leaf[], maySplit: boolean): Leaf[] {
-    set(some, ({ value }) => value);
-    if (some.length === 0 || attempt(() => [read()])) return some;
-    set(some, ({ origin }) => origin?.stored);
-    return maySplit ? byField(some).flatMap((field) => offer(field, false)) : [];
-  }
-  const altered = leaves.filter(isAltered);
-  const replaced = offer(altered, true).find((leaf) => !isDefault(leaf));
+  // The leaves are written as they were returned, unless the schema refuses that as input.
+  const written = [...accepted(leaves.filter(isAltered), ({ value }) => value, read)];
+  const replaced = written.flatMap(([some]) => some).find((leaf) => !isDefault(leaf));
   const output = read();
   // Input of another type than the output, as for `z.stringbool()`, cannot be output that was handed back.
   const converted = leaves.filter((leaf) => {

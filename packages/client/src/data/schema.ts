@@ -24,6 +24,15 @@ interface Verdict {
 /** How many issues an error message lists. The error's property `issues` has all of them. */
 const ISSUES_SHOWN_MAX = 3;
 
+/** Returns the paths of the fields that a schema has refused, as far as its error names them. */
+export function refusedPaths(error: unknown): string[][] {
+  const { issues } = Object(error) as Verdict;
+  return Array.isArray(issues) ? (issues as readonly Issue[]).map(namesOf) : [];
+}
+
+const namesOf = ({ path = [] }: Issue): string[] =>
+  Array.from(path, (step) => String(typeof step === 'object' ? step.key : step));
+
 export function isSchema(value: unknown): value is StandardSchema {
   const standard = (value as Partial<StandardSchema> | null | undefined)?.['~standard'];
   return typeof standard?.validate === 'function';
@@ -107,7 +116,7 @@ function causeOfPromise(schema: StandardSchema, parsed: unknown): unknown {
   }
 }
 
-function describeIssue({ message, path = [] }: Issue): string {
-  const names = Array.from(path, (step) => String(typeof step === 'object' ? step.key : step));
-  return names.length === 0 ? message : `${names.join('.')}: ${message}`;
+function describeIssue(issue: Issue): string {
+  const names = namesOf(issue);
+  return names.length === 0 ? issue.message : `${names.join('.')}: ${issue.message}`;
 }
