@@ -316,6 +316,7 @@ const TABLE = {
     holds: 'Data that `kvutl cluster` has set aside. Only you delete them.',
     isTree: true,
     restore: 'tolerated',
+    isExpected: true,
   },
   'member.etcd': {
     holds:

@@ -73,12 +73,12 @@ export function checkDisks(cluster: Cluster, notes: Notes): void {
       continue;
     }
     if (state.id === cluster.leader?.state.id) leaderEvidence = measured;
-    // A follower refuses --wal-dir, and has no elections.
+    // A follower has no elections.
     const remedy = metrics.following
       ? { advice: 'Move other work off that disk.' }
       : {
           advice:
-            'Move other work off that disk, or put the WAL on a faster disk with --wal-dir. Failing that, raise --heartbeat-interval and --election-timeout on all members, which makes a failover slower.',
+            'Move other work off that disk, or put the data directory on a faster one. Failing that, raise --heartbeat-interval and --election-timeout on all members, which makes a failover slower.',
           restarts: slowerHeartbeats(cluster, members),
         };
     notes.find({
