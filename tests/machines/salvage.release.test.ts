@@ -118,7 +118,9 @@ test('reports only the writes that came after a deliberate restore', options, as
   await drill.kvctl('del /job');
   await drill.kvctl(`compaction ${await drill.write()}`);
   const repeated = 'salvage --member m1 --create-missing --yes';
-  await expect(drill.kvctl(repeated)).rejects.toThrow('could revive 1 key');
+  for (const line of [repeated, 'salvage --member m1 --exact-key /job --overwrite --yes'])
+    await expect(drill.kvctl(line)).rejects.toThrow('could revive 1 key');
+  expect(await outputOf(drill.cluster('status prod'))).toContain('A salvage seems to have run');
   await expect(drill.kvctl('salvage --member m1 --yes')).rejects.toThrow('Give --skip-changed');
   expect(await drill.kvctl('get /job')).toBe('');
   expect(await drill.kvctl(`${repeated} --rewrite-deleted`)).toContain('Done: 1 key.');

@@ -41,7 +41,7 @@ const planFlags: readonly FlagSpec[] = [
   string('resume', 'Continue the plan that was saved in this file'),
   bool(
     'rewrite-deleted',
-    'With --resume or --create-missing, write the keys again that have been deleted since an earlier run wrote them',
+    'With --resume or in a repeated salvage, write the keys again that have been deleted since an earlier run wrote them',
   ),
   {
     name: 'max-plan-bytes',

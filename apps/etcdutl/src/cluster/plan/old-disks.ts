@@ -80,7 +80,8 @@ export const argumentsFor = ({ member, isFormer, store }: OldDisk): string =>
     .join(' ');
 
 /** How many keys the disk has lost writes of, or why that is not known. */
-export type Loss = { readonly keys: number } | { readonly doubt: string };
+export type Loss =
+  { readonly keys: number; readonly wasSalvaged?: boolean } | { readonly doubt: string };
 
 export function lostWritesFinding(dir: string, disk: OldDisk, loss: Loss): Finding {
   const { member, isFormer, store } = disk;
@@ -92,6 +93,9 @@ export function lostWritesFinding(dir: string, disk: OldDisk, loss: Loss): Findi
       : `${subject} may have writes that the cluster lacks: ${loss.doubt}`;
   const command = `kvctl --cluster-dir=${asArgument(dir)} salvage ${argumentsFor(disk)}`;
   const place = store.folder ?? 'the data directory';
-  const remedy = `\`${command}\` shows them, and writes them back. Keep ${place} on that machine until you have what you need.`;
+  const remedy =
+    'keys' in loss && loss.wasSalvaged === true
+      ? `A salvage seems to have run, so clients may have changed or deleted these keys since. \`${command} --dry-run\` shows them. If you have what you need, delete ${place} on that machine.`
+      : `\`${command}\` shows them, and writes them back. Keep ${place} on that machine until you have what you need.`;
   return { code: 'lost-writes', member: member.name, text, remedy };
 }

@@ -59,7 +59,7 @@ async function lossOn(
   const warn = (line: string): void => void warnings.push(line);
   await withJanitor(() => printDisk(host, store, { description, io: { stdout }, warn }));
   const lines = Buffer.concat(pieces).toString('latin1').trimEnd().split('\n');
-  const { fork, steps } = await asLoggedIn(connection, REQUEST_MS, ({ raw: client }) =>
+  const { fork, steps, writtenBack } = await asLoggedIn(connection, REQUEST_MS, ({ raw: client }) =>
     compareHistories(
       { client, config: { commandTimeoutMs: REQUEST_MS } },
       Readable.from(lines)[Symbol.asyncIterator](),
@@ -70,7 +70,9 @@ async function lossOn(
     ({ conflict, before, after }) => conflict !== 'had_value' && before?.value !== after?.value,
   );
   if (keys === 0) return warnings.length > 0 ? { doubt: 'their WAL cannot be read' } : undefined;
-  return fork === undefined ? { doubt: 'the point of their fork is not known any more' } : { keys };
+  return fork === undefined
+    ? { doubt: 'the point of their fork is not known any more' }
+    : { keys, wasSalvaged: writtenBack.length > 0 };
 }
 
 /** Without a quorum there is nothing to compare with, and `recover` examines the disks. A former machine that stays silent is no problem. */

@@ -36,9 +36,9 @@ function checkFlags(context: CommandContext): void {
   kubernetesPrefixIn(context);
   if (flags.strings('exclude').includes('')) throw badArgs('--exclude cannot be empty');
   if (!flags.isSet('resume')) {
-    // Only `salvage` has --create-missing.
-    if (flags.bool('rewrite-deleted') && !flags.isSet('create-missing'))
-      throw badArgs('--rewrite-deleted needs --resume, or --create-missing in a salvage');
+    // Only `salvage`, which has --create-missing, can repeat an earlier run without its plan.
+    if (flags.bool('rewrite-deleted') && flags.find('create-missing') === undefined)
+      throw badArgs('--rewrite-deleted needs --resume');
     return;
   }
   if (args.length > 0) throw badArgs('--resume takes no other arguments');

@@ -115,11 +115,12 @@ export const salvage: Command = planCommand(async (context) => {
     })
     .finally(() => lines.return(undefined));
   for (const line of describe(found)) say(context, line);
-  const isInScope = (key: ByteString): boolean =>
-    spans.length === 0 ||
-    spans.some(({ start, end }) => key >= start && (end === undefined || key < end));
-  const steps = found.steps.filter(({ key }) => isInScope(key));
-  const writtenBack = found.writtenBack.find(isInScope);
+  const steps = found.steps.filter(
+    ({ key }) =>
+      spans.length === 0 ||
+      spans.some(({ start, end }) => key >= start && (end === undefined || key < end)),
+  );
+  const [writtenBack] = found.writtenBack;
   const earlierRun =
     writtenBack === undefined
       ? undefined
@@ -133,10 +134,10 @@ export const salvage: Command = planCommand(async (context) => {
       );
     }
     const revived = chosen.filter(isMissing).length;
-    const createsMissing = options.createsMissing && !flags.bool('overwrite');
+    const createsMissing = options.createsMissing || flags.bool('overwrite');
     if (createsMissing && revived > 0 && earlierRun && !flags.bool('rewrite-deleted')) {
       throw failure(
-        `--create-missing could revive ${keysText(revived)} that clients have deleted. ${earlierRun} If so, it has created the missing keys already: leave --create-missing out. If no salvage has written them, add --rewrite-deleted. Nothing was written`,
+        `the plan could revive ${keysText(revived)} that clients have deleted. ${earlierRun} If it has created the missing keys already, leave --create-missing out, and limit --overwrite to other keys. If no salvage has written them, add --rewrite-deleted. Nothing was written`,
       );
     }
     const missing = steps.filter((step) => isMissing(step) && step.losesLaterChange);
