@@ -46,6 +46,7 @@ export {
   readAllSupersessions,
   readSupersessions,
   supersedes,
+  withSuccessors,
   writeSupersession,
 } from './supersession.js';
 export type { ClusterName, Supersession } from './supersession.js';

@@ -34,6 +34,17 @@ export const supersedes = (record: Supersession, own: ClusterName): boolean =>
   record.clusterId === own.clusterId &&
   (record.identity === undefined || record.identity === own.identity);
 
+/** Returns these clusters, and all that have replaced them through restores and recoveries. */
+export function withSuccessors(
+  clusterIds: readonly string[],
+  records: readonly Supersession[],
+): Set<string> {
+  const ids = new Set(clusterIds);
+  // The loop also visits the IDs that it adds.
+  for (const id of ids) for (const { clusterId, by } of records) if (clusterId === id) ids.add(by);
+  return ids;
+}
+
 const fileOf = (identity: string | undefined): string =>
   identity === undefined ? 'superseded' : `superseded-${identity}`;
 

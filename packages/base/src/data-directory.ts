@@ -179,7 +179,8 @@ const TABLE = {
     unreadable: 'Nothing is overruled.',
   },
   'member/supersedes': {
-    holds: 'The clusters that forced starts of this member have replaced.',
+    holds:
+      'The clusters that a forced start or a restore of this member has replaced, beyond those in its settings.',
     written: 'replaced',
     unreadable: 'The member does not tell those clusters to stop.',
   },

@@ -1,8 +1,8 @@
 /** Goal: all founders reach one revision that no client has seen. Method: restore a real backup beside the file names of other histories. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { hexOf } from '@kv/base';
-import { foundingClusterId } from '@kv/member';
+import { foundingClusterId, initialStateFolder } from '@kv/member';
 import { MemoryMember, seededRandom } from '@kv/member/testing';
 import { authService } from '@kv/proto';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -102,6 +102,26 @@ it('lets only a founder restore again once the new cluster writes to the same ba
   expect(await restoreForFounding(late)).toMatchObject({ digest, bumpRevision: BILLION });
   const wiped = founder('b', address, { backupAddress: address, history });
   await expect(restoreForFounding(wiped)).rejects.toThrow('another cluster has run in its place');
+});
+
+it('supersedes the restored cluster if it has replaced one that the settings supersede', async () => {
+  const address = newBackup();
+  write(join(address, 'a1', 'superseded'), Buffer.from(`a1:${cluster}\n`));
+  const config = { ...settings, name: 'a', initialClusterToken: 'next' };
+  const own = hexOf(foundingClusterId(config));
+  const recorded = async (supersedes: string, backupAddress: string): Promise<string> => {
+    const dataDir = newFolder();
+    await restoreForFounding(
+      founder('a', address, { config: { ...config, dataDir }, supersedes, backupAddress }),
+    );
+    const path = join(initialStateFolder(dataDir), 'member', 'supersedes');
+    return existsSync(path) ? readFileSync(path, 'utf8') : '';
+  };
+  expect(await recorded(`a1:${own}`, address)).toBe(`${cluster}:${own}\n`);
+  // Neither a copy with its own target, nor the record of an earlier founding, nor that of an unrelated cluster stops it.
+  expect(await recorded(`a1:${own}`, newFolder())).toBe('');
+  expect(await recorded(`a1:${cluster}`, address)).toBe('');
+  expect(await recorded(`b2:${own}`, address)).toBe('');
 });
 
 it('keeps an explicit bump, and warns of reused revisions and of later changes of users', async () => {

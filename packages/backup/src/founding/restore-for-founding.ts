@@ -30,6 +30,13 @@ import {
   highestRevision,
 } from '../restore-checks.js';
 import { restorePoint, type RestorePoint } from '../restore-point.js';
+import {
+  formatSupersession,
+  parseSupersessions,
+  readAllSupersessions,
+  withSuccessors,
+  type Supersession,
+} from '../supersession.js';
 import { openTarget } from '../target/open-target.js';
 import { EarlierHistories } from './earlier-histories.js';
 
@@ -45,6 +52,8 @@ export interface FoundingRestore extends Omit<InitialState, 'backup'> {
   readonly identityFile?: string | undefined;
   /** The folder or bucket to which the new cluster will write its own backup. */
   readonly backupAddress?: string | undefined;
+  /** The records of supersession in the member's settings. */
+  readonly supersedes?: string | undefined;
 }
 
 export interface RestoredForFounding {
@@ -81,7 +90,8 @@ export async function restoreForFounding(task: FoundingRestore): Promise<Restore
   mkdirSync(scratch);
   const target = await openTarget(address);
   try {
-    const catalogue = earlier.among(await target.list());
+    const stored = await target.list();
+    const catalogue = earlier.among(stored);
     const history = chosenIn(catalogue, target.address, task.history);
     await assertNotRestoredYet(history, task.backupAddress, earlier);
     const space = checkRestoreSpace(history, folder);
@@ -119,12 +129,37 @@ export async function restoreForFounding(task: FoundingRestore): Promise<Restore
     });
     const lineage = lineageOfRestore(point);
     writeFileSync(dataPath(folder, `member/${lineage.name}`), lineage.content, { flush: true });
+    const record = lateSupersession(task, history, await readAllSupersessions(target, stored));
+    if (record !== undefined)
+      writeFileSync(dataPath(folder, 'member/supersedes'), `${formatSupersession(record)}\n`, {
+        flush: true,
+      });
     earlier.record();
     return { digest, point, bypassed, bumpRevision, checks };
   } finally {
     target.close();
     rmSync(scratch, { recursive: true, force: true });
   }
+}
+
+/**
+ * If the operator's folder was outdated and could not see the backup, the settings supersede only an earlier cluster. The target's records
+ * lead from that one to the cluster whose history is restored, which must stop too.
+ */
+function lateSupersession(
+  { config, address, backupAddress, supersedes = '' }: FoundingRestore,
+  { cluster }: BackupHistory,
+  records: readonly Supersession[],
+): Supersession | undefined {
+  const by = hexOf(foundingClusterId(config));
+  // The settings also keep the records of earlier foundings, even those of a copy that supersedes nothing itself.
+  const named = parseSupersessions(supersedes).flatMap((each) =>
+    each.by === by ? each.clusterId : [],
+  );
+  const isMissed = !named.includes(cluster) && withSuccessors(named, records).has(cluster);
+  return isMissed && cluster !== by && backupAddress === address
+    ? { clusterId: cluster, by }
+    : undefined;
 }
 
 /** The flags stay set for ever, so they must never come to mean another history, such as the one that the restored cluster begins. */
@@ -165,7 +200,7 @@ async function assertNotRestoredYet(
     throw new BackupError(
       'missing',
       `the history ${restored.id} is not restored, because --backup-dir shows that another cluster has run in its place. ` +
-        `Restore that cluster's history, with "kvutl cluster recover" if it has a cluster's folder. Only if you want to lose its writes, use an empty --backup-dir:\n${describeHistories(later)}`,
+        `Restore that cluster's history, with "kvutl cluster recover" if it has a cluster's folder. Only if you want to lose its writes, use an empty --backup-dir, which "kvutl cluster restore" takes as --backup:\n${describeHistories(later)}`,
     );
   } finally {
     target.close();

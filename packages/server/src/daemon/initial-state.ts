@@ -21,6 +21,7 @@ export async function prepareInitialState(
   { initialState = {}, backup, bcryptCost }: DaemonConfig,
   logger: Logger,
   report: (progress: StartProgress) => void,
+  supersedes: string | undefined,
 ): Promise<string> {
   const { name, dataDir, initialCluster, initialClusterToken } = member;
   const config = { name, dataDir, initialCluster, initialClusterToken };
@@ -37,7 +38,7 @@ export async function prepareInitialState(
   const reason = 'all founders are empty, so it restores the backup of --initial-restore-from';
   report({ phase: 'founding', reason });
   logger.log('info', 'restoring a backup for the founding');
-  const task = { ...restore, config, rootHash, backupAddress: backup?.address };
+  const task = { ...restore, config, rootHash, backupAddress: backup?.address, supersedes };
   const restored = await restoreAnyInThread(task).catch((error: unknown) => {
     const hint = codesOf(error).includes('BackupError.locked')
       ? 'set --initial-restore-identity to the file with the private key, and start all founders again'

@@ -44,11 +44,12 @@ export function initialStateHost(
   daemon: DaemonConfig,
   logger: Logger,
   report: (progress: StartProgress) => void,
+  supersedes: string | undefined,
 ): Pick<RepairHost, 'prepareInitialState'> {
   return {
     prepareInitialState: async () => {
       const { prepareInitialState } = await import('./initial-state.js');
-      return prepareInitialState(config, daemon, logger, report);
+      return prepareInitialState(config, daemon, logger, report, supersedes);
     },
   };
 }

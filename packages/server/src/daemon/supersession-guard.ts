@@ -39,7 +39,7 @@ export interface SupersessionParts {
   readonly logger: Logger;
 }
 
-/** A forced start adds to `supersedes`, and `kvutl cluster start` moves the records of `superseded` to `overruled`. */
+/** A forced start or a restore adds to `supersedes`, and `kvutl cluster start` moves the records of `superseded` to `overruled`. */
 type RecordFile = 'superseded' | 'overruled' | 'supersedes';
 
 function recordsIn(dataDir: string, file: RecordFile): Supersession[] {
@@ -50,7 +50,7 @@ function recordsIn(dataDir: string, file: RecordFile): Supersession[] {
   }
 }
 
-/** Returns the records of this member's forced starts, and saves that of the present one. */
+/** Returns the records that this member has made itself, and saves that of the present forced start. */
 function recordsOfForcedStarts({ dataDir, own, forcedFrom }: SupersessionParts): Supersession[] {
   const earlier = recordsIn(dataDir, 'supersedes');
   const old = { clusterId: own().clusterId, identity: forcedFrom };

@@ -102,7 +102,17 @@ function sourceOf(
       ),
     );
   }
-  if (options.skipsCheck === true && options.history === undefined && from === earlier?.from) {
+  return from;
+}
+
+/** A member never chooses among histories. It would refuse only at its start, after its data have been set aside. */
+function requireHistory(
+  { from, history }: Restore,
+  { restore: earlier, backup }: Description,
+  old: OldCluster,
+): void {
+  const histories = old.historiesIn(from);
+  if (history === undefined && histories.length === 0 && from === earlier?.from) {
     throw failure(
       'a backup has several histories after a restore, so --skip-check needs --history',
       new Hint(
@@ -110,12 +120,18 @@ function sourceOf(
       ),
     );
   }
-  return from;
-}
-
-/** A member never chooses among histories. It would refuse only at its start, after its data have been set aside. */
-function requireHistory({ from, history }: Restore, old: OldCluster): void {
-  const histories = old.historiesIn(from);
+  const named = histories.find(({ id }) => id === history);
+  const later =
+    named &&
+    histories.find(({ parent, timeMs }) => parent?.id === named.id || timeMs > named.timeMs);
+  if (later !== undefined && backup?.target === from) {
+    throw failure(
+      `the members would refuse the history ${history ?? ''}, because ${from} shows that the history ${later.id} has run in its place`,
+      new Hint(
+        'name that one with --history. To give up its writes, add --backup with an empty folder or prefix.',
+      ),
+    );
+  }
   if (history !== undefined || histories.length <= 1) return;
   const lines = histories.map(
     ({ id, etcdId, last, timeMs }) =>
@@ -234,7 +250,13 @@ export async function restore(
   const moved = (options.members ?? []).map((each) => parseMove(each, description.members));
   checkMembers(moved);
   const { without = [] } = options;
-  for (const name of [...moved.map((each) => each.name), ...without])
+  // A repeated command names the members again that the prepared restore has left out.
+  const isLeftOut = (name: string): boolean =>
+    present.beforeRestore?.members.some((each) => each.name === name) === true;
+  for (const name of [
+    ...moved.map((each) => each.name),
+    ...without.filter((each) => !isLeftOut(each)),
+  ])
     memberNamed(description, name);
   const founders = description.members.filter(({ name }) => !without.includes(name));
   if (founders.length === 0) throw failure('--without leaves no member');
@@ -255,7 +277,7 @@ export async function restore(
   const source = await prepare(draft, description, next, options);
   const { snapshot, history } = 'request' in source ? source.request : source.restore;
   const old = await examine(present, next);
-  if ('request' in source) requireHistory(source.request, old);
+  if ('request' in source) requireHistory(source.request, next, old);
   const remains = old.remainsFor(history);
   const hasRun =
     old.wasSeen || options.from === undefined || withoutRestore(present).etcdId !== undefined;

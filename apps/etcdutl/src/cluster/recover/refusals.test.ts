@@ -452,6 +452,7 @@ it('does not compare terms across a forced start, and leaves a real fork to the 
 it('asks for the history before a restore without a test, if a recovery has begun a second one', async () => {
   const { site, machines, station, state, run } = await struck();
   await run({});
+  site.nowMs += 1000;
   site.write(machines.slice(0, 2), 3);
   site.backUp(machines.slice(0, 2));
   for (const machine of machines) machine.isRunning = false;
@@ -465,6 +466,8 @@ it('asks for the history before a restore without a test, if a recovery has begu
   await expect(untested()).rejects.toThrow(/needs --history:(\n.* of cluster .*){2}$/);
   expect(state()).toEqual(before);
   const [, newest] = /:\n {2}(\S+)/.exec(await untested().then(String, String)) ?? [];
+  const [, oldest] = /\n {2}(\S+)[^\n]*$/.exec(await untested().then(String, String)) ?? [];
+  await expect(untested(oldest)).rejects.toThrow(`${String(newest)} has run in its place`);
   expect(await untested(newest)).toContainEqual(expect.stringContaining('restore is prepared'));
 });
 
@@ -474,4 +477,7 @@ it('records the writes that a restore without a test gives up', async () => {
   const options = { skipsCheck: true, at: '2', without: ['m3'] };
   await restoreWith(draft, options, surroundingsOf(draft, station.reach(), AGREES));
   expect(station.description.predecessors).toMatchObject([{ givenUpRevision: 4 }]);
+  const again = station.draft();
+  await restoreWith(again, options, surroundingsOf(again, station.reach(), AGREES));
+  expect(station.description.members.map(({ name }) => name)).toEqual(['m1', 'm2']);
 });

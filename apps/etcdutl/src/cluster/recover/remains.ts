@@ -1,5 +1,5 @@
 /** Sums up what the machines and the backup know of the old cluster, for a recovery and for a restore. */
-import { parseSupersessions } from '@kv/backup';
+import { parseSupersessions, withSuccessors } from '@kv/backup';
 import type { Draft } from '../folder/draft.js';
 import type { Remains } from '../folder/new-history.js';
 import { withoutRestore } from '../folder/prepared-restore.js';
@@ -16,10 +16,7 @@ export function clusterIdsOf({ observation, sites, ranking, ownIds, records }: F
       ? [disk.etcdId]
       : [],
   );
-  const ids = new Set([...ownIds, ...labelled]);
-  const parsed = parseSupersessions(records.join(' '));
-  // The loop also visits the IDs that it adds.
-  for (const id of ids) for (const { clusterId, by } of parsed) if (clusterId === id) ids.add(by);
+  const ids = withSuccessors([...ownIds, ...labelled], parseSupersessions(records.join(' ')));
   return [...ids].filter(
     (id) => id !== '' && ranking.all.some(({ candidate }) => candidate.copy.etcdId === id),
   );

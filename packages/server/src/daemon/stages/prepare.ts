@@ -173,7 +173,7 @@ export async function repairDamage(
   // An initial state is built only when all founders are there. Its password, snapshot or key may be deleted as soon as the member reports
   // that it has started, so such a founder must not report that early.
   const founding = plan.buildsInitialState
-    ? initialStateHost(config, daemon, logger, report)
+    ? initialStateHost(config, daemon, logger, report, options.supersedes)
     : { reportMajority: whenMajorityWaits };
   const host = { ...repairHost(config, daemon, peerHttp), ...founding, report };
   const repair = new SelfRepair(config, { logger, bootstrap: network, host });
