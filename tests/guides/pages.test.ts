@@ -1,6 +1,7 @@
 /** Goal: no guide escapes the tests, and the runner gives a guide only what its reader has. Method: read the pages and the test files. */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ROOT } from '@kv/harness';
 import { expect, it } from 'vitest';
 import { GROUPS, GUIDES } from './groups.js';
 import { parseGuide } from './page.js';
@@ -33,3 +34,13 @@ it.each(pages)(
       expect(text).toContain('(install.md#start-a-practice-cluster)');
   },
 );
+
+it.each(pages)('the messages that %s quotes are in the source code', (page) => {
+  for (const { source, parts } of parseGuide(read(page)).quotes) {
+    const code = globSync([source, `${source}/**`], { cwd: ROOT })
+      .filter((path) => /(?<!\.test)\.tsx?$/.test(path))
+      .map((path) => readFileSync(join(ROOT, path), 'utf8'))
+      .join('\n');
+    expect(parts.filter((part) => !code.includes(part))).toEqual([]);
+  }
+});

@@ -6,6 +6,8 @@ import { findNamespaceCommand, runBlocks } from './shell.js';
 
 const namespace = findNamespaceCommand();
 const sh = (script: string): string => `\`\`\`sh\n${script}\n\`\`\`\n`;
+const shows = (text: string, marker = 'shows'): string =>
+  `<!-- ${marker} -->\n\`\`\`text\n${text}\n\`\`\`\n`;
 
 function run(page: string, timeoutMs = 60_000): Promise<string | undefined> {
   const env = { PATH: process.env['PATH'] ?? '' };
@@ -22,6 +24,12 @@ it.each([
   [`${sh('true')}<!-- not run: systemd -->\n${sh('a')}<!-- prints: a -->`, /does not follow/],
   [`${sh('true')}\`\`\`bash\nfalse\n\`\`\`\n`, /write "sh"/],
   [sh('eventually true'), /a reader does not have/],
+  [`${sh('true')}\`\`\`text\na\n\`\`\`\n`, /nothing checks this output/],
+  [sh('false || true'), /use the marker "fails"/],
+  [`<!-- fails -->\n${sh('false')}`, /"fails" does not follow/],
+  [`${sh('false')}<!-- fails -->`, /needs "shows" or "prints"/],
+  [`${sh('true &&\n  false')}<!-- fails -->`, /must be on one line/],
+  [`${sh('true')}${shows('a')}${shows('b')}`, /shows its output already/],
 ])('rejects the page %j', (page, message) => {
   expect(() => parseGuide(page)).toThrow(message);
 });
@@ -39,8 +47,25 @@ it('reports the failing block, its output and the logs', async () => {
 
 it('does not accept the output of another block', async () => {
   expect(await run(`${sh('echo a')}${sh('echo b')}<!-- prints: a -->`)).toMatch(/did not print/);
-  const shown = '<!-- shows -->\n```text\nid 0123abcd  at 2\n```\n';
-  expect(await run(`${sh('echo id 4567cdef at 3')}${shown}`)).toMatch(/did not print "at 2"/);
+  expect(await run(sh('echo a') + sh('echo b') + shows('a'))).toMatch(/did not print "a"/);
+});
+
+it("compares shown output, with the reader's folder in place of the real one", async () => {
+  const page = sh('echo "m2 in $PWD"') + shows('m1 in /home/you', 'shows, varying: m[123]');
+  expect(await run(page)).toBeUndefined();
+});
+
+it('goes on in the same shell after an expected failure, and stops at the next one', async () => {
+  const failing = `${sh('A=1\necho refused && (exit 6)    # why')}<!-- fails -->\n${shows('refused')}`;
+  expect(await run(failing + sh('echo $A') + shows('1'))).toBeUndefined();
+  expect(await run(failing + sh('false\ntrue'))).toMatch(/line 10 exited with 1/);
+});
+
+it('accepts only the failure of the last command of a block that must fail', async () => {
+  const markers = '<!-- fails -->\n<!-- prints: refused -->';
+  expect(await run(sh('echo refused') + markers)).toMatch(/The last command succeeded/);
+  expect(await run(sh('echo refused\n(exit 3)\nfalse') + markers)).toMatch(/exited with 3/);
+  expect(await run(sh('misspelled') + markers)).toMatch(/did not print "refused"/);
 });
 
 it('does not accept an early exit', async () => {

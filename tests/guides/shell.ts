@@ -8,6 +8,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
@@ -15,6 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import type { Block } from './page.js';
+import { findDifference, READER_FOLDER } from './shown.js';
 
 const OUTPUT_LINES = 60;
 const LOG_LINES = 15;
@@ -50,6 +52,8 @@ export interface ShellOptions {
   readonly namespace: readonly string[] | undefined;
   readonly env: Readonly<Record<string, string>>;
   readonly timeoutMs: number;
+  /** A file that gets each block with its output, from which a writer copies what a page shows. */
+  readonly transcript?: string | undefined;
 }
 
 function tail(path: string, count: number): string {
@@ -111,12 +115,27 @@ async function execute(script: string, cwd: string, options: ShellOptions): Prom
   }
 }
 
+/** Returns the commands of a block. If its last line must fail, the script goes on after that failure, and exits without one. */
+function commandsOf({ script, fails = false }: Block): string {
+  if (!fails) return script;
+  const lines = script.trimEnd().split('\n');
+  const check = `[ $? != 0 ] || { echo 'The last command succeeded, but the page says that it fails.'; exit 1; }`;
+  return [...lines.slice(0, -1), 'set +e', ...lines.slice(-1), check, 'set -e'].join('\n');
+}
+
+/** Returns how the output of a finished block differs from what the page expects, or undefined if it does not. */
+function checkOutput({ prints, shown }: Block, output: string): string | undefined {
+  const absent = prints.find((text) => !output.includes(text));
+  if (absent !== undefined) return `did not print "${absent}"`;
+  return shown === undefined ? undefined : findDifference(shown, output);
+}
+
 /** Runs the blocks in an empty folder. Returns undefined if all succeed, and otherwise a report on the first one that failed. */
 export async function runBlocks(
   blocks: readonly Block[],
   options: ShellOptions,
 ): Promise<string | undefined> {
-  const top = mkdtempSync(join(tmpdir(), 'kv-guide-'));
+  const top = realpathSync(mkdtempSync(join(tmpdir(), 'kv-guide-')));
   try {
     const [cwd, home, script] = [join(top, 'work'), join(top, 'home'), join(top, 'guide.sh')];
     mkdirSync(cwd);
@@ -124,17 +143,27 @@ export async function runBlocks(
     // The script creates the file of each block when it starts that block, and one more file at its end.
     const outputOf = (n: number): string => join(top, `${n}.out`);
     const start = (n: number): string => `exec >>'${outputOf(n)}' 2>&1\n`;
-    const parts = blocks.map((block, n) => `${start(n)}${block.script}\n`);
+    const parts = blocks.map((block, n) => `${start(n)}${commandsOf(block)}\n`);
     writeFileSync(script, EVENTUALLY + parts.join('') + start(blocks.length));
     const env = { ...options.env, HOME: home, TMPDIR: home };
     const ending = await execute(script, cwd, { ...options, env });
     if (!existsSync(outputOf(0))) return `The script ${ending} before its first block.`;
-    for (const [n, block] of blocks.entries()) {
-      const output = readFileSync(outputOf(n), 'utf8');
-      const absent = block.prints.find((text) => !output.includes(text));
-      const isFinished = existsSync(outputOf(n + 1));
-      if (isFinished && absent === undefined) continue;
-      const problem = isFinished ? `did not print "${absent ?? ''}"` : ending;
+    const started = blocks
+      .filter((_, n) => existsSync(outputOf(n)))
+      .map((block, n) => ({
+        block,
+        output: readFileSync(outputOf(n), 'utf8').replaceAll(cwd, READER_FOLDER),
+      }));
+    if (options.transcript !== undefined) {
+      const sections = started.map(
+        ({ block, output }) =>
+          `=== line ${block.line}\n${block.script.trimEnd()}\n--- its output\n${output}`,
+      );
+      writeFileSync(options.transcript, sections.join(''));
+    }
+    for (const [n, { block, output }] of started.entries()) {
+      const problem = existsSync(outputOf(n + 1)) ? checkOutput(block, output) : ending;
+      if (problem === undefined) continue;
       const logs = globSync('**/*.log', { cwd, withFileTypes: true })
         .filter((entry) => entry.isFile())
         .map((entry) => join(entry.parentPath, entry.name))

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
-import { needs } from '@kv/harness';
+import { basename, join, resolve } from 'node:path';
+import { needs, ROOT } from '@kv/harness';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { GROUPS, GUIDES } from './groups.js';
 import { parseGuide, type Guide } from './page.js';
@@ -15,6 +15,9 @@ import { findNamespaceCommand, runBlocks } from './shell.js';
 const GUIDE_MS_MAX = 240_000;
 /** This includes packing, and the wait for other guides. */
 const TEST_MS_MAX = 30 * 60_000;
+
+/** The folder for a transcript of each guide, if a writer has asked for them. */
+const TRANSCRIPTS = process.env['KV_GUIDE_TRANSCRIPTS'];
 
 const namespace = findNamespaceCommand();
 
@@ -94,7 +97,9 @@ function defineTests(names: readonly string[]): void {
       }
       const failure = await inSlot(async () => {
         if (namespace === undefined) await requireFreePorts();
-        return runBlocks(blocks, { namespace, env, timeoutMs: GUIDE_MS_MAX });
+        const transcript =
+          TRANSCRIPTS === undefined ? undefined : resolve(ROOT, TRANSCRIPTS, `${page}.txt`);
+        return runBlocks(blocks, { namespace, env, timeoutMs: GUIDE_MS_MAX, transcript });
       });
       if (failure !== undefined) throw new Error(`docs/guides/${page}: ${failure}`);
     });
