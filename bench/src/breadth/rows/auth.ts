@@ -137,6 +137,12 @@ export const authRows: readonly MethodRow[] = [
     isRight: ({ token }) => token !== '',
   }),
   change(auth.roleAdd, { request: named, after: deleteRoles }),
+  change(auth.roleAdd, {
+    variant: 'beside many watchers',
+    before: besideWatchers,
+    request: named,
+    after: deleteRoles,
+  }),
   change(auth.roleDelete, { before: addRoles, request: role }),
   change(auth.userGrantRole, { before: addRoles, request: grantedRole, after: deleteRoles }),
   ...[[], [besideWatchers]].flatMap((steps) => {

@@ -16,11 +16,25 @@ import { call } from '../api.js';
 import { below, bytes, VALUE_BYTES } from '../data.js';
 import { row, type Calls, type MethodRow } from '../method-rows.js';
 import { addVersions, KEYS } from '../scenes.js';
-import { callsOf, check, fillOwn, listOf, putOp, revisionOf, TXN_OPS } from '../stage.js';
-import type { Facts } from '../stage.js';
+import {
+  callsOf,
+  check,
+  fillOwn,
+  listOf,
+  putAll,
+  putOp,
+  repeat,
+  revisionOf,
+  TXN_OPS,
+} from '../stage.js';
+import type { Facts, Stage } from '../stage.js';
 
 const LISTS = 2;
 const PAGE = 500;
+/** The default of `--max-txn-ops`. */
+const TXN_OPS_MAX = 128;
+const COMPACTION_STEPS = 10;
+const VERSIONS_IN_FLIGHT = 256;
 const ALL = below(KEYS);
 
 type Fields = (facts: Facts) => Partial<RangeRequest>;
@@ -206,20 +220,21 @@ const comparing = (target: Compared, range: Partial<Compare>): Compare => ({
   ...range,
 });
 
-/** A transaction with `TXN_OPS` operations or comparisons. */
+/** A transaction with `width` operations or comparisons. */
 const wide = (
   variant: string,
   scene: 'reads' | 'writes',
   request: (keys: Buffer[], facts: Facts) => Partial<TxnRequest>,
+  width: number = TXN_OPS,
 ): MethodRow =>
   row(kvService.txn, {
     variant,
     scene,
-    count: ({ size }) => size / 2 / TXN_OPS,
+    count: ({ size }) => Math.floor(size / 2 / width),
     inFlight: 4,
     request: (facts, n) =>
       request(
-        listOf(TXN_OPS, (i) => keyOf(facts, n * TXN_OPS + i)),
+        listOf(width, (i) => keyOf(facts, n * width + i)),
         facts,
       ),
     isRight: ({ succeeded }) => succeeded,
@@ -253,6 +268,17 @@ const transactions = [
   wide('many puts', 'writes', (keys, { data }) => ({
     success: keys.map((key, n) => putOp({ key, value: data.value(n) })),
   })),
+  wide('many puts of new keys', 'writes', (keys, { data, prefix }) => ({
+    success: keys.map((key, n) =>
+      putOp({ key: Buffer.concat([bytes(prefix), key]), value: data.value(n) }),
+    ),
+  })),
+  wide(
+    'the most comparisons and reads',
+    'reads',
+    (keys) => ({ compare: keys.map((key) => comparing('MOD', { key })), success: keys.map(getOp) }),
+    TXN_OPS_MAX,
+  ),
   wide('many reads and a put', 'writes', (keys, { prefix }) => ({
     success: [...keys.map(getOp), putOp({ key: bytes(prefix) })],
   })),
@@ -283,19 +309,63 @@ const transactions = [
   ),
 ];
 
-export const compactions: readonly MethodRow[] = [true, false].map((physical) =>
+/** Removes what earlier rows have left, so that a compaction finds only the row's own versions. */
+async function compactAll({ direct, data }: Stage): Promise<void> {
+  await addVersions(direct, data, 1);
+  await call(direct, kvService.compact, { revision: await revisionOf(direct), physical: true });
+}
+
+export const compactions: readonly MethodRow[] = [
+  ...[true, false].map((physical) =>
+    row(kvService.compact, {
+      variant: physical ? 'physical' : 'in the background',
+      scene: 'versions',
+      count: 1,
+      before: async (stage) => {
+        const { direct, data, size, found } = stage;
+        await compactAll(stage);
+        await addVersions(direct, data, size);
+        found[0] = await revisionOf(direct);
+      },
+      request: ({ found }) => ({ revision: found[0] ?? 0n, physical }),
+    }),
+  ),
   row(kvService.compact, {
-    variant: physical ? 'physical' : 'in the background',
-    scene: 'versions',
-    count: 1,
-    before: async ({ direct, data, size, found }) => {
-      await addVersions(direct, data, 1);
-      await call(direct, kvService.compact, { revision: await revisionOf(direct), physical: true });
-      await addVersions(direct, data, size);
+    variant: 'the versions of one key, in ten steps',
+    scene: 'empty',
+    count: COMPACTION_STEPS,
+    inFlight: 1,
+    before: async (stage) => {
+      const { direct, data, prefix, size, found } = stage;
+      await compactAll(stage);
       found[0] = await revisionOf(direct);
+      // A transaction may put a key only once.
+      await repeat(
+        size,
+        (n) => call(direct, kvService.put, { key: bytes(prefix), value: data.value(n) }),
+        VERSIONS_IN_FLIGHT,
+      );
     },
-    request: ({ found }) => ({ revision: found[0] ?? 0n, physical }),
+    request: ({ found, size }, n) => ({
+      revision: (found[0] ?? 0n) + BigInt(((n + 1) * size) / COMPACTION_STEPS),
+      physical: true,
+    }),
   }),
-);
+  row(kvService.compact, {
+    variant: 'many keys, half of which were updated',
+    scene: 'writes',
+    count: 1,
+    before: async (stage) => {
+      await compactAll(stage);
+      await fillOwn(stage, stage.size);
+      await putAll(stage.direct, half(stage), (n) => ({
+        key: stage.data.key(stage.prefix, 2 * n),
+        value: stage.data.value(n),
+      }));
+      stage.found[0] = await revisionOf(stage.direct);
+    },
+    request: ({ found }) => ({ revision: found[0] ?? 0n, physical: true }),
+  }),
+];
 
 export const kvRows: readonly MethodRow[] = [...ranges, ...puts, ...deletions, ...transactions];

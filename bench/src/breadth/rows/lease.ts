@@ -129,6 +129,25 @@ const leases = [
       }),
     }),
   }),
+  row(kvService.txn, {
+    variant: 'many new keys, each with its own lease',
+    scene: SCENE,
+    count: (facts) => leasesOf(facts) / TXN_OPS,
+    inFlight: 4,
+    before: (stage) => grantOwn(stage, leasesOf(stage)),
+    request: (facts, batch) => ({
+      success: listOf(TXN_OPS, (i) => {
+        const n = batch * TXN_OPS + i;
+        const { data, prefix } = facts;
+        return putOp({ key: data.key(prefix, n), value: data.value(n), lease: ownLease(facts, n) });
+      }),
+    }),
+    // The later rows run beside the scene's number of leases.
+    after: (stage) =>
+      repeat(leasesOf(stage), (n) =>
+        call(stage.direct, leaseService.leaseRevoke, { ID: ownLease(stage, n) }),
+      ),
+  }),
 ];
 
 const nameOf = ({ data, prefix }: Facts, n: number): Buffer => data.key(prefix, n);
