@@ -34,7 +34,7 @@ class Script {
       case 'compact': {
         // Call `compact` as the store's compaction does: for every record at or below the revision, in order.
         const kept = this.#mains.flatMap((main, i) =>
-          main <= revision && this.#index.compact(this.#index.find(name), i + 1, revision)
+          main <= revision && i + 1 >= this.#index.compact(this.#index.find(name), revision)
             ? [String(main)]
             : [],
         );

@@ -46,7 +46,7 @@ class Pair {
     }
     for (const [i, change] of this.#changes.entries()) {
       if (change === undefined || change.main > revision) continue;
-      const isKept = this.index.compact(this.index.find(change.key), i + 1, revision);
+      const isKept = i + 1 >= this.index.compact(this.index.find(change.key), revision);
       if (isKept !== stays.has(i + 1)) throw new Error(`record ${i + 1} is kept: ${isKept}`);
       if (!stays.has(i + 1)) this.#changes[i] = undefined;
     }
@@ -142,10 +142,10 @@ describe('KeyIndex', () => {
       expect(index.seqAt(entry, 2 * seq + 1)).toBe(seq);
     }
     expect(index.seqAt(entry, 1)).toBe(0);
-    expect(index.compact(index.find(name), 1, 10_000)).toBe(false);
-    expect(index.compact(index.find(name), 5000, 10_000)).toBe(true);
+    expect(index.compact(index.find(name), 10_000)).toBe(5000);
+    expect(index.compact(index.find(name), 10_000)).toBe(5000);
     expect(index.revisions).toBe(5001);
-    expect(index.compact(index.find(name), 9999, 20_000)).toBe(false);
+    expect(index.compact(index.find(name), 20_000)).toBe(10_000);
     expect([index.created(entry), index.version(entry), index.revisions]).toEqual([2, 10_000, 1]);
     index.verify();
     // A second key with as many revisions reuses the memory that the first one has freed.

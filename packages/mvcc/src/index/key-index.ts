@@ -387,32 +387,32 @@ export class KeyIndex {
   }
 
   /**
-   * Drops the key's revisions that a compaction at `revision` makes obsolete, and returns whether its record `seq`
-   * survives. The first call for a key compacts all its revisions. Later calls for its other records change nothing,
-   * and only return that result. `entry` must be the result of the latest `find` or `findBytes`, because the tree removes a key at the
+   * Drops the key's revisions that a compaction at `revision` makes obsolete, and returns the sequence number of its
+   * oldest record that survives, or Infinity if none does. Later calls for the key change nothing, and only return that
+   * result. `entry` must be the result of the latest `find` or `findBytes`, because the tree removes a key at the
    * position of that lookup.
    */
-  compact(entry: number, seq: number, revision: number): boolean {
+  compact(entry: number, revision: number): number {
     const entries = this.#entries;
     const histories = this.#histories;
-    if (entry === 0) return false;
+    if (entry === 0) return Infinity;
+    const newestSeq = Math.abs(entries.signedSeq(entry));
     const history = entries.history(entry);
     if (entries.main(entry) > revision) {
       const dropped = histories.compact(history, revision);
       this.#revisionsHeld -= dropped;
       if (dropped > 0 && histories.size(history) === 0) this.#forgetOlder(entry, history);
       else if (dropped > 0) entries.setHistory(entry, histories.trim(history));
-      const oldest = histories.oldestSeq(entries.history(entry));
-      return oldest > 0 ? seq >= oldest : this.isNewest(entry, seq);
+      return histories.oldestSeq(entries.history(entry)) || newestSeq;
     }
     if (!entries.isLive(entry) && entries.main(entry) < revision) {
       this.#tree.removeLocated();
       this.#revisionsHeld -= 1 + histories.release(history);
       entries.release(entry);
-      return false;
+      return Infinity;
     }
     if (history !== 0) this.#forgetOlder(entry, history);
-    return this.isNewest(entry, seq);
+    return newestSeq;
   }
 
   /** Moves some blocks out of sparse buffers, so that those are freed. Returns `done`, without moving any, if there is too little to gain. */

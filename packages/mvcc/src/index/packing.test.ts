@@ -43,7 +43,7 @@ it.each(effort === 0 ? [50] : [1, 50])(
       seq++;
       for (const index of [packed, plain]) {
         index.remove(name(n), seq, seq);
-        index.compact(index.find(name(n)), seq, seq + 1);
+        index.compact(index.find(name(n)), seq + 1);
       }
     };
     for (let n = 0; n < 2 * KEYS; n++) put((n * 7919) % KEYS);

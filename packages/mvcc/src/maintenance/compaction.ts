@@ -130,6 +130,9 @@ export class Compactor {
       changedBytes += PAGE_BYTES;
       dropFirst = 0;
     };
+    // The oldest surviving record, by index entry. Finding it takes time for a key with a long history, and such a key has many records in
+    // one slice. No entry is allocated or moved during a slice, so none can come to mean another key.
+    const keptFrom = new Map<number, number>();
     let nextSeq = after + 1;
     let past = bytes.length === 0;
     while (!past && deletedBytes < SLICE_DELETED_BYTES_MAX && run.next()) {
@@ -139,7 +142,10 @@ export class Compactor {
       nextSeq = run.seq + 1;
       examinedBytes += head.tailBytes;
       const entry = core.index.findBytes(bytes, head.keyStart, head.keyEnd);
-      const stays = core.index.compact(entry, run.seq, revision);
+      const known = keptFrom.get(entry);
+      const oldestKept = known ?? core.index.compact(entry, revision);
+      const stays = run.seq >= oldestKept;
+      if (known === undefined && !stays) keptFrom.set(entry, oldestKept);
       this.#feed(bytes, head, stays);
       if (stays) {
         drop();
