@@ -3,7 +3,7 @@ import { AuthState, PermissionType, type AuthOperation, type Key, type KeyRange 
 import type { WatchStream } from '@kv/watch';
 import { beforeEach, expect, it } from 'vitest';
 import type { Access } from './access.js';
-import { WatchAccess, type WatchingCall } from './watch-access.js';
+import { WatchAccess, type AccessedWatch, type WatchingCall } from './watch-access.js';
 
 const NO_ROWS = { put: () => undefined, delete: () => undefined };
 const NO_END = '' as Key;
@@ -12,6 +12,7 @@ let auth: AuthState;
 let access: WatchAccess;
 let review: () => void;
 let call: WatchingCall;
+let followed: AccessedWatch;
 let watched: KeyRange[];
 let checks: number;
 
@@ -68,7 +69,8 @@ beforeEach(() => {
       watched = watched.filter((range) => reasonFor(range) === undefined);
     },
   };
-  access.follow({ call, stream: stream as WatchStream });
+  followed = { call, stream: stream as WatchStream };
+  access.follow(followed);
   change(...account('root'), ...account('ann'), grant('a'), { type: 'enable' });
   watch('a');
 });
@@ -80,6 +82,19 @@ it('checks no watcher while its user loses no right to read', () => {
   change(revoke('w'));
   change({ type: 'userDelete', name: 'bob' });
   expect(checks).toBe(0);
+});
+
+it('checks no watcher at the first change after a stream has begun', () => {
+  access.unfollow(followed);
+  watched = [];
+  followed = { ...followed, call: (call = Object.create(call) as WatchingCall) };
+  access.follow(followed);
+  watch('a');
+  watch('a');
+  change({ type: 'roleAdd', name: 'new' });
+  expect(checks).toBe(0);
+  change(revoke('a'));
+  expect(watched).toEqual([]);
 });
 
 it.each<[string, AuthOperation]>([

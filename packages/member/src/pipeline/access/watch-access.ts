@@ -48,9 +48,10 @@ export class WatchAccess {
   readonly #followed = new Set<AccessedWatch>();
   /**
    * For each stream, permissions that are known to allow all of its watchers. As long as its user keeps at least these, no watcher needs
-   * to be checked, so a change costs nothing for the watchers of users who lose nothing.
+   * to be checked, so a change costs nothing for the watchers of users who lose nothing. A stream that has not asked for a watcher yet
+   * needs `nothing`.
    */
-  readonly #sufficient = new WeakMap<WatchingCall, UserPermissions>();
+  readonly #sufficient = new WeakMap<WatchingCall, UserPermissions | 'nothing'>();
 
   constructor(view: WatchView, access: Pick<Access, 'identities' | 'onChange'>) {
     this.#view = view;
@@ -70,9 +71,11 @@ export class WatchAccess {
     const { auth } = this.#view;
     const { identity } = call;
     const isChecked = auth.isEnabled && typeof identity === 'object';
+    const now = isChecked ? auth.permissionsOf(identity.user) : undefined;
+    const known = this.#sufficient.get(call);
     // The known permissions need not cover a watcher that is admitted under other ones, or without a check.
-    if (!isChecked || this.#sufficient.get(call) !== auth.permissionsOf(identity.user))
-      this.#sufficient.delete(call);
+    if (now !== undefined && known === 'nothing') this.#sufficient.set(call, now);
+    else if (known !== now) this.#sufficient.delete(call);
     if (!auth.isEnabled) return undefined;
     const reason = this.#refusal(call, range);
     if (reason !== undefined) call.refused?.(range, reason);
@@ -87,11 +90,12 @@ export class WatchAccess {
   }
 
   /**
-   * Registers a stream until {@link unfollow}. After each change of users or roles, its watchers that have lost
+   * Registers a stream without watchers until {@link unfollow}. After each change of users or roles, its watchers that have lost
    * permission are cancelled.
    */
   follow(watch: AccessedWatch): void {
     this.#followed.add(watch);
+    this.#sufficient.set(watch.call, 'nothing');
   }
 
   unfollow(watch: AccessedWatch): void {
@@ -121,8 +125,9 @@ export class WatchAccess {
    * the token with which it was created.
    */
   #endForbidden(call: WatchingCall, stream: WatchStream, user: string): void {
-    const now = this.#view.auth.permissionsOf(user);
     const before = this.#sufficient.get(call);
+    if (before === 'nothing') return;
+    const now = this.#view.auth.permissionsOf(user);
     if (now === undefined) this.#sufficient.delete(call);
     else this.#sufficient.set(call, now);
     if (before !== undefined && now?.includes('read', before) === true) return;
