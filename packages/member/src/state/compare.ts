@@ -17,10 +17,14 @@ import type {
 import { wholeRange } from './kv.js';
 
 /**
- * A memory allowance that grants nothing. A compare reads its range in key order and retains no key-value pairs, so it
- * needs none.
+ * The memory of a compare that is being applied. It retains no key-value pairs, and at most half a megabyte to reorder its reads. A member
+ * applies one entry at a time, so that needs no place in the memory budget.
  */
-const NO_MEMORY: ReaderMemory = { reserve: () => false, keep: () => false, drop: () => undefined };
+const APPLY_MEMORY: ReaderMemory = {
+  reserve: () => false,
+  keep: () => true,
+  drop: () => undefined,
+};
 
 const NO_VALUE: Uint8Array = new Uint8Array(0);
 
@@ -36,7 +40,12 @@ export interface TxnPath {
  * Chooses the branch of a Txn and of the Txns nested in it. All compares, including nested ones, see the state from
  * before the outermost Txn.
  */
-export function* choosePath(view: FixedView, txn: TxnCommand, meter: WorkMeter): Steps<TxnPath> {
+export function* choosePath(
+  view: FixedView,
+  txn: TxnCommand,
+  meter: WorkMeter,
+  memory: ReaderMemory = APPLY_MEMORY,
+): Steps<TxnPath> {
   let succeeded = true;
   for (const compare of txn.compares) {
     if (meter.isSpent) yield;
@@ -44,13 +53,13 @@ export function* choosePath(view: FixedView, txn: TxnCommand, meter: WorkMeter):
     succeeded =
       range.type === 'single'
         ? holdsForKey(view, range.key, compare, meter)
-        : yield* holdsForRange(view, compare, meter);
+        : yield* holdsForRange(view, compare, meter, memory);
     if (!succeeded) break;
   }
   const ops = succeeded ? txn.success : txn.failure;
   const nested: (TxnPath | undefined)[] = [];
   for (const op of ops)
-    nested.push(op.type === 'txn' ? yield* choosePath(view, op, meter) : undefined);
+    nested.push(op.type === 'txn' ? yield* choosePath(view, op, meter, memory) : undefined);
   return { succeeded, ops, nested };
 }
 
@@ -73,14 +82,19 @@ function holdsForKey(
  * Returns whether the compare holds for every key in the range. A range without keys is treated like one key that does
  * not exist.
  */
-function* holdsForRange(view: FixedView, compare: Compare, meter: WorkMeter): Steps<boolean> {
+function* holdsForRange(
+  view: FixedView,
+  compare: Compare,
+  meter: WorkMeter,
+  memory: ReaderMemory,
+): Steps<boolean> {
   const { range, operand, result } = compare;
   if (operand.target === 'unknown') return holdsFor(undefined, operand, result);
   if ('counter' in operand) {
     const test = (value: number): boolean => relationHolds(value - operand.counter, result);
     return (yield* view.everyCounter(range, operand.target, test, meter)) ?? test(0);
   }
-  const reader = new RangeReader(view, wholeRange(range), NO_MEMORY);
+  const reader = new RangeReader(view, wholeRange(range), memory);
   const found: { holds?: boolean } = {};
   const visit = (value: Uint8Array, lease: bigint): void => {
     if (found.holds === false) return;
@@ -89,10 +103,13 @@ function* holdsForRange(view: FixedView, compare: Compare, meter: WorkMeter): St
   const visitLease = (lease: bigint): void => {
     visit(NO_VALUE, lease);
   };
-  while (!reader.done && found.holds !== false) {
-    if (meter.isSpent) yield;
-    if (operand.target === 'lease') reader.visitNextLeases(meter, visitLease);
-    else reader.visitNext(meter, visit);
+  const hasFailed = (): boolean => found.holds === false;
+  if (operand.target === 'value') yield* reader.visitValues(meter, visit, hasFailed);
+  else {
+    while (!reader.done && !hasFailed()) {
+      if (meter.isSpent) yield;
+      reader.visitNextLeases(meter, visitLease);
+    }
   }
   return found.holds ?? holdsFor(undefined, operand, result);
 }

@@ -2,7 +2,7 @@
  * Executes Txn requests in three phases: choose all branches, check every operation that will run, then run the
  * operations (etcd v3.7.1 server/etcdserver/txn/txn.go).
  */
-import { COST_US } from '@kv/mvcc/internal';
+import { COST_US, type ReaderMemory } from '@kv/mvcc/internal';
 import type {
   FixedView,
   MvccStore,
@@ -163,8 +163,9 @@ export function* readTxn(
   view: FixedView,
   store: MvccStore,
   meter: WorkMeter,
+  memory: ReaderMemory,
 ): Steps<TxnOutcome | { readonly rejection: Rejection }> {
-  const { succeeded, ops } = yield* choosePath(view, txn, meter);
+  const { succeeded, ops } = yield* choosePath(view, txn, meter, memory);
   const responses: RangeOutcome[] = [];
   for (const op of ops) {
     invariant(op.type === 'range', 'a transaction that only reads has only ranges', {

@@ -14,6 +14,7 @@ import type { Key, LeaseId, StoredKeyValue } from '../model.js';
 import { readsKeysOnly, type RangeQuery } from '../api/range-query.js';
 import { PAIR_FIELD, PAIR_OVERHEAD_BYTES, runOfPairs, type PairRun } from './pair-run.js';
 import { RangeCursor } from './range-cursor.js';
+import { RecordWindow } from './record-window.js';
 import type { ValueVisitor } from './values.js';
 import type { Steps, WorkMeter } from '../api/work-meter.js';
 
@@ -171,9 +172,23 @@ export class RangeReader {
     return this.#nextRun('planRun', meter, bytesMax, pairsMax);
   }
 
-  /** Like `next`, for a caller that only examines the values. They come in no particular order. */
-  visitNext(meter: WorkMeter, visit: ValueVisitor): void {
-    this.#visit(this.#cursor.fillInBulk(this.#loader.newGroup(), meter), meter, visit);
+  /** For a caller that only examines the values. It visits each once, in no particular order, or stops soon after `isSettled` holds. */
+  *visitValues(meter: WorkMeter, visit: ValueVisitor, isSettled: () => boolean): Steps<void> {
+    const cursor = this.#cursor;
+    const window = new RecordWindow(this.#view, this.#memory);
+    while (!cursor.done && !isSettled()) {
+      window.renew();
+      do {
+        if (meter.isSpent) yield;
+        window.add(cursor.fillInBulk(this.#loader.newGroup(), meter));
+      } while (!window.isFull && !this.done);
+      window.sort(meter);
+      while (window.hasSorted && !isSettled()) {
+        if (meter.isSpent) yield;
+        this.#visit(window.fill(this.#loader.newGroup(), meter), meter, visit);
+      }
+    }
+    window.close();
   }
 
   /**

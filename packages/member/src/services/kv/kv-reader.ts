@@ -54,7 +54,7 @@ export class KvReader {
     const view = this.#store.fixView();
     const read = new LongRead(this.#limits, call);
     read.pin(view);
-    const plan = readTxn(command, view, this.#store, read.meter);
+    const plan = readTxn(command, view, this.#store, read.meter, read);
     read.run(this.#txnSteps(call, read, plan, executed, measured));
   }
 
