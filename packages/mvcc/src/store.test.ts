@@ -184,6 +184,29 @@ describe('reads', () => {
     expect(store.previous(event)).toBeUndefined();
   });
 
+  it('find the prev_kv of many events with few reads, wherever their records are', async () => {
+    const backend = new MemoryBackend();
+    const store = await open(backend, { recordCacheBytesMax: 4096 });
+    const names = Array.from({ length: 300 }, (_, n) => `k${n}`);
+    const valueOf = (name: string): string => (name === 'k7' ? name.repeat(10_000) : name);
+    const txn = store.begin();
+    for (const name of names)
+      request(txn, () => txn.put(key(name), bytes(valueOf(name)), NO_LEASE));
+    const changed = ['new', ...names.toReversed()];
+    txn.beginRequest();
+    for (const name of changed) txn.put(key(name), bytes(''), NO_LEASE);
+    const { events } = txn.endRequest();
+    txn.end();
+    const reads = vi.spyOn(backend, 'readRecords');
+    const pairs = store.previousOfEach(events);
+    expect(pairs.map(textOf)).toEqual([undefined, ...changed.slice(1).map(valueOf)]);
+    // The large record is read alone.
+    expect(reads.mock.calls.map(([seqs]) => seqs.length)).toEqual([128, 128, 43]);
+    expect(pairs.map((kv) => kv?.modRevision)).toEqual(
+      events.map((event) => store.previous(event)?.modRevision),
+    );
+  });
+
   it('keep the cache of records within its bound', async () => {
     const store = await MvccStore.open(new MemoryBackend(), {
       limits: { recordCacheBytesMax: 100_000 },

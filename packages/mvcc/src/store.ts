@@ -41,7 +41,7 @@ import { MvccError } from './errors.js';
 import { FixedView } from './reads/fixed-view.js';
 import { foreignHashTask, hashAllTask, hashKvTask, type ForeignHash } from './maintenance/hash.js';
 import { newerFormatError } from './formats/formats.js';
-import { RecordHistory } from './reads/history.js';
+import { previousPairs, RecordHistory } from './reads/history.js';
 import { compactionMark, removeIndexFile, writeIndexFile } from './recovery/index-file.js';
 import { rangeEnd } from './key-range.js';
 import { defaultMvccLimits } from './api/limits.js';
@@ -468,16 +468,12 @@ export class MvccStore {
    * revision is compacted.
    */
   previous(event: StoreEvent): StoredKeyValue | undefined {
-    checkObject(event, 'event');
-    checkObject(event.kv, 'event.kv');
-    const core = this.#core;
-    const { key, modRevision } = event.kv;
-    core.guard();
-    invariant(!core.inRequest, 'a running request is read through its transaction');
-    if (core.revisionProblem(modRevision - 1) !== undefined) return undefined;
-    const entry = core.index.find(key);
-    const seq = entry === 0 ? 0 : core.index.seqAt(entry, modRevision - 1);
-    return seq === 0 ? undefined : core.loadOnce(seq, key);
+    return this.previousOfEach([event])[0];
+  }
+
+  /** Returns the result of `previous` for each event. That is faster than a call for each, because the records are read together. */
+  previousOfEach(events: readonly StoreEvent[]): (StoredKeyValue | undefined)[] {
+    return previousPairs(this.#core, events);
   }
 
   /**

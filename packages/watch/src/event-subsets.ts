@@ -70,19 +70,27 @@ export class EventSubsets {
   }
 
   #batchWithPrevious(subset: EventSubset): EventBatch {
-    const previous: PreviousKeyValues = indexesOf(subset).map((index) => this.#previousOf(index));
+    const indexes = indexesOf(subset);
+    this.#lookUpPrevious(indexes);
+    const previous: PreviousKeyValues = indexes.map((index) => this.#previous[index] ?? undefined);
     return new EventBatch(this.#eventsOf(subset), previous);
   }
 
-  #previousOf(index: number): StoredKeyValue | undefined {
-    const event = this.#events[index];
-    // A creation has no previous pair, even if an older generation of the key exists.
-    if (event === undefined || event.isCreate) return undefined;
-    const known = this.#previous[index];
-    if (known !== undefined) return known ?? undefined;
-    const found = this.#history.previous(event);
-    this.#previous[index] = found ?? null;
-    return found;
+  /** Asks the history in one call for those previous pairs that no other subset has needed yet. */
+  #lookUpPrevious(indexes: readonly number[]): void {
+    const missing: number[] = [];
+    const events: StoreEvent[] = [];
+    for (const index of indexes) {
+      const event = this.#events[index];
+      // A creation has no previous pair, even if an older generation of the key exists.
+      if (event === undefined || event.isCreate || this.#previous[index] !== undefined) continue;
+      missing.push(index);
+      events.push(event);
+    }
+    if (events.length === 0) return;
+    const history = this.#history;
+    const found = history.previousOfEach?.(events) ?? events.map((each) => history.previous(each));
+    for (let i = 0; i < missing.length; i++) this.#previous[missing[i] ?? 0] = found[i] ?? null;
   }
 }
 

@@ -41,4 +41,6 @@ export interface HistoryReader {
   read(request: HistoryRequest): HistoryBatch;
   /** The pair as it was just before the event's revision; `undefined` if it was absent, or that is compacted. */
   previous(event: StoreEvent): StoredKeyValue | undefined;
+  /** The result of `previous` for each event. A reader may offer this if it is cheaper than a call for each. */
+  previousOfEach?(events: readonly StoreEvent[]): readonly (StoredKeyValue | undefined)[];
 }

@@ -26,12 +26,17 @@ const COPIES_BYTES = 32 * 1024;
 /** The size of the buffers that the small pairs of `loadOnce` and `copyOnce` share. A waiting event keeps a whole one alive. */
 const SHORT_LIVED_BYTES = 8 * 1024;
 
+/** `loadEachOnce` reads at most this many records with one call. Each has less than 16 KiB, so together they have at most 2 MiB. */
+const GROUP_RECORDS_MAX = 128;
+
 /** A record that is not in the cache and must be loaded, with the position of its pair in the result array. */
 interface WantedRecord {
   readonly seq: number;
   readonly key: Key | undefined;
   readonly position: number;
 }
+
+export type WantedPair = WantedRecord & { readonly key: Key };
 
 export class PairLoader {
   readonly #core: StoreCore;
@@ -63,6 +68,31 @@ export class PairLoader {
       this.#loadRecent(seq, key, this.#shortLived) ??
       this.#loadStored(seq, key)
     );
+  }
+
+  /**
+   * Like `loadOnce`, for several records, each of whose pairs is stored at its position in `into`. Small records are read from the backend
+   * together, because a call for each would cost more than its record.
+   */
+  loadEachOnce(wanted: readonly WantedPair[], into: (StoredKeyValue | undefined)[]): void {
+    const core = this.#core;
+    const stored: WantedRecord[] = [];
+    for (const record of wanted) {
+      const { seq, key, position } = record;
+      const isAlone =
+        wanted.length === 1 || core.recent.has(seq) || core.large.bytesOf(seq) !== undefined;
+      into[position] = isAlone ? this.loadOnce(seq, key) : core.cache.get(seq);
+      if (into[position] === undefined) stored.push(record);
+    }
+    for (let from = 0; from < stored.length; from += GROUP_RECORDS_MAX) {
+      const group = stored.slice(from, from + GROUP_RECORDS_MAX);
+      this.#loadAllStored(group, into);
+      // A watcher may keep one of the pairs for long, and a view would keep the whole group's buffer alive.
+      for (const { position } of group) {
+        const kv = into[position] ?? placeholder;
+        into[position] = { ...kv, encoded: this.copyOnce(kv.encoded, 0, kv.encoded.length) };
+      }
+    }
   }
 
   /** Copies the encoded pair of an event. Allocating a buffer for each, and collecting it, would cost more than reading its record. */
@@ -112,7 +142,7 @@ export class PairLoader {
     return cached;
   }
 
-  #loadAllStored(wanted: readonly WantedRecord[], into: StoredKeyValue[]): void {
+  #loadAllStored(wanted: readonly WantedRecord[], into: (StoredKeyValue | undefined)[]): void {
     const run = this.#core.backend.readRecords(wanted.map(({ seq }) => seq));
     const head = this.#core.headReader;
     const checksum = new JoinedChecksum();

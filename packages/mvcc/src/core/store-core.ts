@@ -19,7 +19,7 @@ import { LargeRecords } from '../records/large-records.js';
 import { defaultMvccLimits, type MvccLimits } from '../api/limits.js';
 import type { Key, Revision, StoredKeyValue } from '../model.js';
 import type { RevisionProblem } from '../api/options.js';
-import { PairLoader } from './pair-loader.js';
+import { PairLoader, type WantedPair } from './pair-loader.js';
 import type { UseTracker } from '../api/key-use.js';
 import { RangeCounts } from './range-counts.js';
 import { RecentRecords } from '../records/recent-records.js';
@@ -209,6 +209,11 @@ export class StoreCore {
   /** Loads a pair that is unlikely to be read again. See {@link PairLoader.loadOnce}. */
   loadOnce(seq: number, key: Key): StoredKeyValue {
     return this.#pairs.loadOnce(seq, key);
+  }
+
+  /** Loads several such pairs. See {@link PairLoader.loadEachOnce}. */
+  loadEachOnce(wanted: readonly WantedPair[], into: (StoredKeyValue | undefined)[]): void {
+    this.#pairs.loadEachOnce(wanted, into);
   }
 
   /** Copies the encoded pair of an event. See {@link PairLoader.copyOnce}. */

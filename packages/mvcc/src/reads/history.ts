@@ -1,10 +1,12 @@
 /** Reads the events of past revisions in bounded batches. Watchers that have fallen behind use it to catch up. */
+import { checkObject, invariant, wrongArgument } from '@kv/wire';
 import type { HistoryBatch, HistoryCursor, HistoryQuery } from '../api/api.js';
 import { deletedKeyValue } from '../codec/record.js';
 import { rangeContains } from '../key-range.js';
-import type { Key, Revision, StoreEvent } from '../model.js';
+import type { Key, Revision, StoredKeyValue, StoreEvent } from '../model.js';
 import { JoinedRun } from '../records/joined-run.js';
 import { LARGE_RECORD_BYTES } from '../records/large-records.js';
+import type { WantedPair } from '../core/pair-loader.js';
 import { keyOf } from '../core/store-core.js';
 import type { StoreCore } from '../core/store-core.js';
 
@@ -26,6 +28,30 @@ export function firstSeqOf(core: StoreCore, revision: number): number {
     else high = middle;
   }
   return low;
+}
+
+/** Returns the pair that each event's key had before the event's revision, unless it had none or that state is compacted. */
+export function previousPairs(
+  core: StoreCore,
+  events: readonly StoreEvent[],
+): (StoredKeyValue | undefined)[] {
+  const given: unknown = events;
+  if (!Array.isArray(given)) throw wrongArgument('events', 'an array', events);
+  core.guard();
+  invariant(!core.inRequest, 'a running request is read through its transaction');
+  const pairs: (StoredKeyValue | undefined)[] = [];
+  const wanted: WantedPair[] = [];
+  for (const event of events) {
+    checkObject(event, 'event');
+    checkObject(event.kv, 'event.kv');
+    const { key, modRevision } = event.kv;
+    const entry = core.revisionProblem(modRevision - 1) === undefined ? core.index.find(key) : 0;
+    const seq = entry === 0 ? 0 : core.index.seqAt(entry, modRevision - 1);
+    if (seq > 0) wanted.push({ seq, key, position: pairs.length });
+    pairs.push(undefined);
+  }
+  core.loadEachOnce(wanted, pairs);
+  return pairs;
 }
 
 interface ScanProgress {
@@ -192,6 +218,7 @@ export class RecordHistory implements HistoryCursor {
   #largePreviousBytes(event: StoreEvent | undefined): number {
     if (event === undefined || event.isCreate) return 0;
     const { index, large } = this.#core;
+    if (large.isEmpty) return 0;
     const entry = index.find(event.kv.key);
     return entry === 0 ? 0 : (large.bytesOf(index.seqAt(entry, event.kv.modRevision - 1)) ?? 0);
   }

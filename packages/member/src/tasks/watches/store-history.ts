@@ -25,6 +25,10 @@ export class StoreHistory implements HistoryReader {
   previous(event: StoreEvent): StoredKeyValue | undefined {
     return this.#store.previous(event);
   }
+
+  previousOfEach(events: readonly StoreEvent[]): (StoredKeyValue | undefined)[] {
+    return this.#store.previousOfEach(events);
+  }
 }
 
 function nextBatch(cursor: HistoryCursor): HistoryBatch {

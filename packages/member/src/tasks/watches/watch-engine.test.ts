@@ -121,7 +121,7 @@ describe('what was written', () => {
     watch(true);
     engine.notify([put('a', muchBytes), put('a')]);
     const damaged = new Error('damaged page');
-    store.previous = () => {
+    store.previousOfEach = () => {
       throw damaged;
     };
     // The error must be thrown neither at a client whose request flushes the changes, nor in the event-loop iteration
