@@ -13,10 +13,7 @@ import {
   SettingId,
 } from '../http2/frame.js';
 
-/**
- * The field `te: trailers`, with its value in Huffman code, so that the warm-up builds the decoder's tables, which
- * takes milliseconds.
- */
+/** The field `te: trailers`, with its value in Huffman code as gRPC's clients send it. */
 const HUFFMAN_FIELD = Buffer.from('40027465864d833505b11f', 'hex');
 /** `:method: POST` and `:scheme: http` of the static table (RFC 7541 appendix A). */
 const STATIC_FIELDS = [0x83, 0x86];

@@ -10,7 +10,7 @@ it('answers every call of its connections', async () => {
   expect(await warmUp({ calls: 80, durationMsMax: 60_000 })).toBe(80);
 });
 
-it('leaves no tables to be built for the first real client', async () => {
+it('runs the Huffman decoder before the first real client does', async () => {
   vi.mocked(huffmanDecode).mockClear();
   await warmUp({ calls: 1, durationMsMax: 60_000 });
   expect(huffmanDecode).toHaveReturnedWith('trailers');
