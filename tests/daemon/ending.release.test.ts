@@ -299,7 +299,7 @@ describe('a start that fails', () => {
   });
 
   it('a disk without room for the log is named, with what to do', async () => {
-    const daemon = await ended({ wrapper: limited('1000'), args: memberArgs(dataDir) });
+    const daemon = await ended({ wrapper: limited('100'), args: memberArgs(dataDir) });
     expect(daemon.code).toBe(1);
     expect(fatal(daemon)).toContain(join(dataDir, 'member', 'wal'));
     expect((await daemon.line('discovery failed'))['hint']).toContain('the log, then start again');

@@ -104,10 +104,6 @@ describe.each(engineNames)('a store on %s', { timeout: 3_600_000 }, (engine) => 
     intactDir = newPath();
     const { code, stderr } = await restore(snapshot, intactDir, `--storage-engine=${engine}`);
     expect(code, stderr).toBe(0);
-    // A log file is allocated at 64 MB, which would make each copy slow.
-    const wal = join(intactDir, 'member/wal');
-    for (const name of fs.readdirSync(wal))
-      if (name.endsWith('.wal')) fs.truncateSync(join(wal, name), 8192);
     intact = await contentsOf(storeIn(intactDir));
   }, 120_000);
 

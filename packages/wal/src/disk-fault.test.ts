@@ -75,7 +75,6 @@ async function failureOrOpen(
 const OPERATIONS: readonly DiskOperation[] = [
   'open',
   'write',
-  'truncate',
   'sync',
   'rename',
   'remove',
@@ -241,14 +240,7 @@ describe('a full disk', () => {
   it.each(['ENOSPC', 'EDQUOT', 'EFBIG'])(
     'is `no-space` whatever it is called: %s',
     async (code) => {
-      for (const operation of [
-        'open',
-        'write',
-        'truncate',
-        'sync',
-        'rename',
-        'syncDirectory',
-      ] as const) {
+      for (const operation of ['open', 'write', 'sync', 'rename', 'syncDirectory'] as const) {
         const disk = makeDisk();
         disk.fail(operation, 1, code);
         expect(await failure(() => create(disk)), operation).toMatchObject({ code: 'no-space' });

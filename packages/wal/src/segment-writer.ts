@@ -60,6 +60,12 @@ export class SegmentWriter {
     this.#file = file;
     this.#end = tail.offset;
     this.#zeroedEnd = tail.offset;
+    // etcd and earlier releases extend a segment to 64 MB, and each opening would have to check that the rest is all zeros. It has just been
+    // checked, so a crash may keep either length. The zeros ahead stay, because a full disk might not give their blocks back.
+    attempt('shorten', file.path, () => {
+      const keptBytes = tail.offset + ZEROS.length;
+      if (file.size() > keptBytes) file.truncate(keptBytes);
+    });
     if (fsync) rewriteRecords(file, tail);
     await this.#sync(file);
     await this.#syncDirectory();
@@ -87,13 +93,10 @@ export class SegmentWriter {
    * crash shows a segment without a header.
    */
   async begin(id: SegmentId, bytes: Uint8Array): Promise<void> {
-    const { fileSystem, directory, segmentBytes } = this.#settings;
+    const { fileSystem, directory } = this.#settings;
     const unfinished = join(directory, UNFINISHED_NAME);
     const file = openFile(fileSystem, unfinished, 'create');
     try {
-      attempt('preallocate', unfinished, () => {
-        file.truncate(segmentBytes);
-      });
       writeFully(file, bytes, 0);
       await this.#sync(file);
     } finally {
@@ -134,7 +137,7 @@ export class SegmentWriter {
     if (this.#end > this.#zeroedEnd && bytes.length <= ZERO_AHEAD_BATCH_MAX) this.#zeroAhead(file);
   }
 
-  /** Writes what the file already reads as: so nothing depends on whether a crash lets it survive. */
+  /** Zeros mean the same as the end of the file, so nothing depends on whether they survive a crash. */
   #zeroAhead(file: FileHandle): void {
     const room = Math.max(0, this.#settings.segmentBytes - this.#end);
     const zeros = ZEROS.subarray(0, room);

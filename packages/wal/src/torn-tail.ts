@@ -63,7 +63,7 @@ function findNonzeroEnd(reader: SegmentReader): number {
   let end = reader.offset;
   let zeros: Buffer | undefined;
   forEachStep(reader, reader.offset, reader.size, (bytes, offset) => {
-    // A segment is nearly all zeros at first, and this runs at each start: most pieces are compared as a whole.
+    // A segment that etcd has preallocated may be nearly all zeros, so most pieces are compared as a whole.
     if (bytes.length > STEP_BYTES) {
       zeros ??= Buffer.alloc(STEP_BYTES + OVERLAP_BYTES);
       if (zeros.subarray(0, bytes.length).equals(bytes)) return false;

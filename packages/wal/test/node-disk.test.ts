@@ -1,7 +1,7 @@
 // Goal: the promises hold on the disk of this machine. Method: a child process that is killed while it
 // writes, again and again; what it said was durable must be there.
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -57,16 +57,31 @@ describe('on this machine', () => {
     }
   }, 120_000);
 
-  it('files are private, preallocated, and named as etcd names them', async () => {
+  it('files are private, little longer than the log, and named as etcd names them', async () => {
     const directory = join(root, 'a', 'b', 'wal');
     const wal = await Wal.create(directory, METADATA);
     wal.append({ entries: entries(1, 2), hardState: state(1, 1) });
     await wal.close();
     expect(readdirSync(directory)).toEqual(['0000000000000000-0000000000000000.wal']);
     const { size, mode } = statSync(join(directory, '0000000000000000-0000000000000000.wal'));
-    expect(size).toBe(64_000_000);
+    expect(size).toBeLessThan(70_000);
     expect(mode & 0o777).toBe(0o600);
     expect(statSync(directory).mode & 0o777).toBe(0o700);
+  });
+
+  it('opening a log shortens a preallocated segment, so that the next opening reads few zeros', async () => {
+    const directory = join(root, 'wal');
+    const path = join(directory, '0000000000000000-0000000000000000.wal');
+    const wal = await Wal.create(directory, METADATA);
+    wal.append({ entries: entries(1, 2), hardState: state(1, 1) });
+    await wal.close();
+    truncateSync(path, 64_000_000);
+    await (await Wal.open(directory)).wal.close();
+    expect(statSync(path).size).toBeLessThan(70_000);
+    const reopened = await Wal.open(directory);
+    await reopened.wal.close();
+    expect(reopened.recovered.entries).toHaveLength(2);
+    expect(reopened.recovered.repair).toBeUndefined();
   });
 
   it('opening a log removes the segment that a crash left unfinished', async () => {

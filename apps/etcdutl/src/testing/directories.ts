@@ -57,7 +57,7 @@ export const newFolder = (): string =>
 /** Makes a restore keep the revisions and the history, so that its result can be compared with the backup. */
 export const SAME_REVISIONS = '--bump-revision=0';
 
-/** A stopped member of ours, with its log cut down from the 64 MB that are allocated for it. */
+/** A stopped member of ours, whose log has a fixed, small length. */
 export async function makeMember(dataDir: string, ...flags: readonly string[]): Promise<void> {
   await mustRun('snapshot', 'restore', backup, '--data-dir', dataDir, SAME_REVISIONS, ...flags);
   fs.truncateSync(join(dataDir, 'member/wal', FIRST_SEGMENT), 8192);

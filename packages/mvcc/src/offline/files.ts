@@ -81,7 +81,7 @@ export async function copy(path: string, to: string): Promise<void> {
 }
 
 /**
- * Copies a file as a sparse file, skipping chunks of zeros. The newest WAL segment is preallocated to 64 MB, of which
+ * Copies a file as a sparse file, skipping chunks of zeros. etcd preallocates the newest WAL segment to 64 MB, of which
  * little may be in use.
  */
 async function copyFile(path: string, to: string): Promise<void> {

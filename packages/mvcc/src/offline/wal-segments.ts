@@ -16,7 +16,7 @@ export async function copyLog(directory: string, target: string): Promise<void> 
   for (const name of segmentNames(directory)) await copy(join(directory, name), join(target, name));
 }
 
-/** Returns a lower bound for the size of a copy of the WAL. The newest segment is preallocated, and its copy has holes for the zeros. */
+/** Returns a lower bound for the size of a copy of the WAL. The newest segment may be preallocated, and its copy has holes for the zeros. */
 export function logBytes(directory: string): number {
   const paths = segmentNames(directory).map((name) => join(directory, name));
   const newest = paths.pop();

@@ -35,7 +35,7 @@ function measured(folder: string, valueOf: (stats: StatsFs) => number): number {
   }
 }
 
-/** Counts allocated blocks, because WAL segments are sparse. */
+/** Counts allocated blocks, because WAL segments may be sparse. */
 function bytesBelow(folder: string): number {
   try {
     return readdirSync(folder, { recursive: true, encoding: 'utf8' })

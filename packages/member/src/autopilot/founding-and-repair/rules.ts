@@ -1,6 +1,6 @@
 /** The rules that both sides of a repair apply: who may take a member's place, and how much room a repair needs. */
 
-/** The space that must remain for the WAL, which preallocates a segment. */
+/** The space that must remain for the WAL to grow. */
 export const SPARE_BYTES: number = 128 * 1024 * 1024;
 
 /** A store on RocksDB or LevelDB is built from the leader's copy, and so needs twice its size. */

@@ -98,8 +98,8 @@ export function filesBelow(directory: string): readonly string[] {
 const SEGMENT_CONTENT_BYTES_MAX: number = 32 * 1024;
 
 /**
- * The offline operations allocate 64 MB for a log segment. Reading, copying and hashing those zeros would take most of a seed's time, so
- * they are cut off, as if the operation had been built with smaller segments.
+ * The offline operations leave zeros at the end of a log segment. Reading, copying and hashing them would slow down each seed, so they are
+ * cut off, as if the operation had been built with smaller segments.
  */
 export function trimLogSegments(directory: string): void {
   for (const name of filesBelow(directory).filter((each) => each.endsWith('.wal'))) {
