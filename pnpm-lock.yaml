@@ -66,9 +66,9 @@ catalogs:
     axe-core:
       specifier: 4.14.2
       version: 4.14.2
-    bcryptjs:
-      specifier: 3.0.3
-      version: 3.0.3
+    bcrypt:
+      specifier: 6.0.0
+      version: 6.0.0
     better-sqlite3:
       specifier: 13.3.0
       version: 13.3.0
@@ -102,6 +102,9 @@ catalogs:
     jose:
       specifier: 6.3.3
       version: 6.3.3
+    node-gyp-build:
+      specifier: 4.8.4
+      version: 4.8.4
     preact:
       specifier: 11.3.1
       version: 11.3.1
@@ -176,9 +179,6 @@ importers:
       asn1js:
         specifier: 4.1.0
         version: 4.1.0
-      bcryptjs:
-        specifier: 3.0.3
-        version: 3.0.3
       croner:
         specifier: 11.2.3
         version: 11.2.3
@@ -188,6 +188,9 @@ importers:
       jose:
         specifier: 6.3.3
         version: 6.3.3
+      node-gyp-build:
+        specifier: 4.8.4
+        version: 4.8.4
       prom-client:
         specifier: 15.1.3
         version: 15.1.3
@@ -625,6 +628,9 @@ importers:
         specifier: workspace:*
         version: link:../base
     devDependencies:
+      '@kv/harness':
+        specifier: workspace:*
+        version: link:../../tests/harness
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.13
@@ -1003,9 +1009,12 @@ importers:
       '@kv/wire':
         specifier: workspace:*
         version: link:../wire
-      bcryptjs:
+      bcrypt:
         specifier: 'catalog:'
-        version: 3.0.3
+        version: 6.0.0
+      node-gyp-build:
+        specifier: 'catalog:'
+        version: 4.8.4
     devDependencies:
       '@kv/harness':
         specifier: workspace:*
@@ -1217,9 +1226,6 @@ importers:
       asn1js:
         specifier: 'catalog:'
         version: 4.1.0
-      bcryptjs:
-        specifier: 'catalog:'
-        version: 3.0.3
       jose:
         specifier: 'catalog:'
         version: 6.3.3
@@ -2709,9 +2715,9 @@ packages:
   base64-js@1.5.1:
     resolution: {integrity: sha512-AKpaYlHn8t4SVbOHCy+b5+KKgvR4vrsD8vbvrbiQJps7fKDTkjkDry6ji0rUJjC0kzbNePLwzxq8iypo41qeWA==}
 
-  bcryptjs@3.0.3:
-    resolution: {integrity: sha512-GlF5wPWnSa/X5LKM1o0wz0suXIINz1iHRLvTS+sLyi7XPbe5ycmYI3DlZqVGZZtDgl4DmasFg7gOB3JYbphV5g==}
-    hasBin: true
+  bcrypt@6.0.0:
+    resolution: {integrity: sha512-cU8v/EGSrnH+HnxV2z0J7/blxH8gq7Xh2JFT6Aroax7UohdmiJJlxApMxtKfuI7z68NvvVcmR78k2LbT6efhRg==}
+    engines: {node: '>= 18'}
 
   better-sqlite3@13.3.0:
     resolution: {integrity: sha512-74U2fwt8EbYpPXUCT3t3CyriLbUTgmrq9PTy1hAREYErxLl70E20cC1vu/p7xCFLgEta6QjDJX8KadwH8aiIcA==}
@@ -4566,7 +4572,10 @@ snapshots:
 
   base64-js@1.5.1: {}
 
-  bcryptjs@3.0.3: {}
+  bcrypt@6.0.0:
+    dependencies:
+      node-addon-api: 8.9.2
+      node-gyp-build: 4.8.4
 
   better-sqlite3@13.3.0:
     dependencies:

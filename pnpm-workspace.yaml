@@ -37,7 +37,7 @@ catalog:
   arktype: 3.0.11
   asn1js: 4.1.0
   axe-core: 4.14.2
-  bcryptjs: 3.0.3
+  bcrypt: 6.0.0
   better-sqlite3: 13.3.0
   bullmq: 6.9.14
   classic-level: 3.0.0
@@ -49,6 +49,7 @@ catalog:
   immer: 11.2.28
   ioredis: 6.2.0
   jose: 6.3.3
+  node-gyp-build: 4.8.4
   oxlint: 1.101.0
   oxlint-plugin-eslint: 1.100.0
   oxlint-tsgolint: 7.1.2003
@@ -70,9 +71,10 @@ catalog:
   yaml: 2.9.1
   zod: 4.7.4
 
-# Install scripts are allowed one by one; none is needed: buf, turbo and better-sqlite3 ship their binaries in packages.
+# Install scripts are allowed one by one; none is needed: buf, turbo, bcrypt and better-sqlite3 ship their binaries in packages.
 allowBuilds:
   '@bufbuild/buf': false
+  bcrypt: false
   better-sqlite3: false
   classic-level: false
   msgpackr-extract: false

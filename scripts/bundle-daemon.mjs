@@ -1,18 +1,21 @@
 // Joins the compiled modules of a member into dist/bundle/ of the daemon, which starts faster, takes less memory, and survives an upgrade.
-// What a member loads at once is written as plain files. All that it may need later goes into held-code.bin, which it keeps open: the
+// What a member loads at once is the script start.js, which has a code cache. All that it may need later goes into held-code.bin, which it keeps open: the
 // dynamic imports, the modules of threads and helper processes, and the console. The bundle is valid in every kind of installation.
 // apps/etcd/src/held-code/ is the other half of this script.
 import { mkdirSync, readFileSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire, isBuiltin } from 'node:module';
+import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { rolldown } from 'rolldown';
-import { asAscii, licencesOf, slashed } from './bundles.mjs';
+import { REQUIRED, RESOLVED, asAscii, licencesOf, slashed } from './bundles.mjs';
+import { writeCodeCache } from './code-cache/write.mjs';
 
 const HELD = 'globalThis[Symbol.for("kv.held-code")]';
 const HEADER_BYTES = 64;
 /** The packages whose installed folders the daemon finds at its start. */
 const LOCATED = ['etcd', 'server', 'engine', 'mvcc'];
+const START = 'start.js';
+const BCRYPT_BINDING = "require('node-gyp-build')(path.resolve(__dirname))";
 const ABSENT = '\0absent';
 
 const dist = realpathSync(process.argv[2]);
@@ -43,9 +46,7 @@ const REPLACEMENTS = {
     `let own; export const importPackage = async (name) => (own ??= await import(${installedUrl(path)})).importPackage(name);`,
 };
 
-/** The ways in which our modules name other code, apart from imports. */
-const RESOLVED = /createRequire\(import\.meta\.url\)\s*\.resolve\(\s*'([^']+)',?\s*\)/g;
-const REQUIRED = /createRequire\(import\.meta\.url\)\(\s*('[^']+'),?\s*\)/g;
+/** More ways in which our modules name other code. */
 const SQLITE_OF_THREAD = /createRequire\(import\.meta\.url\)\((?:input\.)?engine\)/g;
 const SIBLING = /`\.\/([\w-]+)\.\$\{extension\}`|\baddressOf\('([\w-]+)'\)/g;
 
@@ -54,9 +55,9 @@ const SIBLING = /`\.\/([\w-]+)\.\$\{extension\}`|\baddressOf\('([\w-]+)'\)/g;
  * ask for the optional lock addon, so each must get the error where it is missing, as on Alpine.
  */
 const requireOf = (name) =>
-  name === "'fs-native-extensions'"
-    ? `(${HELD}.addon(${name}), require(${name}))`
-    : `require(${name})`;
+  name === 'fs-native-extensions'
+    ? `(${HELD}.addon("${name}"), require("${name}"))`
+    : `require("${name}")`;
 
 /** Makes modules find each other in the archive. `onEntry` gets the path of each module that a thread or helper process is told to load. */
 function holdModules(onEntry) {
@@ -81,8 +82,10 @@ function holdModules(onEntry) {
       },
     },
     transform: {
-      filter: { code: 'import.meta' },
+      filter: { code: ['import.meta', BCRYPT_BINDING] },
       handler(original, path) {
+        if (slashed(path).endsWith('/bcrypt/bcrypt.js'))
+          return original.replace(BCRYPT_BINDING, `${HELD}.addon("bcrypt")`);
         if (path.startsWith('\0') || isThirdParty(path)) return null;
         if (/import\.meta\.(?!url\b)/.test(original)) {
           this.error(
@@ -110,10 +113,12 @@ function holdModules(onEntry) {
   };
 }
 
-const finished = (code) =>
-  asAscii(code).replace(/(?<![\w.$'"`])import\((?=(?:"([^"]*)")?)/g, (whole, specifier = '') =>
-    isBuiltin(specifier) ? whole : `${HELD}.import(import.meta.url, `,
-  );
+const finished = (code, ownUrl) =>
+  asAscii(code).replace(/(?<![\w.$'"`])import\(/g, () => `${HELD}.import(${ownUrl}, `);
+
+/** apps/etcd/src/held-code/chunks.ts calls this function. */
+const asScript = (code) =>
+  `(function (exports, require, module, __filename) {${finished(code, `${HELD}.urlOf("")`)}\n})\n`;
 
 async function chunksOf(input, onEntry, outputOptions) {
   const build = await rolldown({
@@ -132,10 +137,9 @@ async function chunksOf(input, onEntry, outputOptions) {
     ...outputOptions,
   });
   await build.close();
-  return output.map(({ fileName, code, imports, moduleIds }) => ({
+  return output.map(({ fileName, code, moduleIds }) => ({
     fileName,
-    code: finished(code),
-    imports,
+    code: outputOptions.format === 'cjs' ? asScript(code) : finished(code, 'import.meta.url'),
     moduleIds,
   }));
 }
@@ -181,16 +185,13 @@ function archiveOf(files) {
 
 const entries = new Set();
 const main = await chunksOf(join(dist, 'serve.js'), (path) => entries.add(path), {
+  format: 'cjs',
+  strict: true,
   chunkFileNames: '[name].js',
   // Without this, each set of modules that the start shares with a dynamic import would become a file of its own.
   codeSplitting: { groups: [{ name: 'start', tags: ['$initial'] }] },
 });
 const chunks = [...main, ...(await threadChunks(entries))];
-const initial = new Set(['serve.js']);
-for (const name of initial) {
-  for (const imported of main.find(({ fileName }) => fileName === name)?.imports ?? [])
-    initial.add(imported);
-}
 const loader = readFileSync(join(dist, 'held-code', 'loader.js'), 'utf8');
 const held = [['loader.js', loader.replace(/^\/\/# sourceMappingURL=.*/m, '')], ...consoleFiles()];
 
@@ -199,8 +200,9 @@ const target = join(dist, 'bundle');
 rmSync(target, { recursive: true, force: true });
 mkdirSync(target);
 for (const { fileName, code } of chunks) {
-  if (initial.has(fileName)) writeFileSync(join(target, fileName), code);
+  if (fileName === START) writeFileSync(join(target, fileName), code);
   else held.push([fileName, code]);
 }
 writeFileSync(join(target, 'held-code.bin'), archiveOf(held));
 writeFileSync(join(target, 'licenses.txt'), licencesOf(chunks, isThirdParty));
+writeCodeCache(join(target, START), 'etcd');

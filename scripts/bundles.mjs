@@ -1,8 +1,12 @@
-// What the bundles of the daemon and of kvctl have in common.
+// What the bundles of the daemon and of the tools have in common.
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const slashed = (path) => path.replaceAll('\\', '/');
+
+/** The ways in which our modules name other code, apart from imports. */
+export const RESOLVED = /createRequire\(import\.meta\.url\)\s*\.resolve\(\s*'([^']+)',?\s*\)/g;
+export const REQUIRED = /createRequire\(import\.meta\.url\)\(\s*'([^']+)',?\s*\)/g;
 
 /** V8 keeps the text of a module in memory, with two bytes for every character if one of them is not Latin-1. */
 export const asAscii = (code) =>

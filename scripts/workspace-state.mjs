@@ -8,8 +8,12 @@ import { slashed } from './platforms.mjs';
 const SHARED_INPUTS = [
   'tsconfig.base.json',
   'scripts/bundle-daemon.mjs',
-  'scripts/bundle-kvctl.mjs',
+  'scripts/bundle-tool.mjs',
   'scripts/bundles.mjs',
+  'scripts/code-cache/etcd.txt',
+  'scripts/code-cache/functions.mjs',
+  'scripts/code-cache/kvutl.txt',
+  'scripts/code-cache/write.mjs',
   'scripts/commonjs.mjs',
 ];
 const RESULT_FOLDERS = new Set(['node_modules', 'dist', 'test-results', '.turbo']);

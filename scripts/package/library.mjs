@@ -6,7 +6,7 @@ import { dirname, join, relative } from 'node:path';
 import { slashed } from '../platforms.mjs';
 import { root } from '../toolchain.mjs';
 import { packageDirs } from '../workspace-state.mjs';
-import { DRIVER, vendorSqlite } from './sqlite.mjs';
+import { VENDORED, vendor } from './vendored.mjs';
 
 /** No package depends on these: a member loads them by name. */
 const ENGINES = ['@kv/engine-leveldb', '@kv/engine-rocksdb'];
@@ -142,14 +142,15 @@ function writeLayout(layout) {
     writeFileSync(join(folderOf(name), 'package.json'), `${JSON.stringify(kept, null, 2)}\n`);
   }
   const needed = Object.assign({}, ...[...packages.values()].map(bindingsOf));
-  if (isForNpm && DRIVER in needed) {
-    vendorSqlite(folderOf('@kv/mvcc'));
-    delete needed[DRIVER];
+  for (const [name, { owner }] of Object.entries(VENDORED)) {
+    if (!isForNpm || !(name in needed)) continue;
+    vendor(name, folderOf(`@kv/${owner}`));
+    delete needed[name];
   }
   return needed;
 }
 
-/** Writes all packages below `target`, which is emptied first. With `isForNpm`, it adds the declarations and SQLite's driver. */
+/** Writes all packages below `target`, which is emptied first. With `isForNpm`, it adds the declarations, SQLite's driver and bcrypt. */
 export function writeLibrary(target, { isForNpm }) {
   rmSync(target, { recursive: true, force: true });
   const folderOf = (name) => join(target, shortName(name));

@@ -4,6 +4,7 @@
 import {
   copyFileSync,
   cpSync,
+  globSync,
   mkdirSync,
   readFileSync,
   readdirSync,
@@ -11,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { nodeFileName } from '../platforms.mjs';
+import { nodeFileName, ownPlatform } from '../platforms.mjs';
 import { nodeBin, pnpmScript, root } from '../toolchain.mjs';
 import { describePacked, writeLibrary } from './library.mjs';
 import { architectures, run } from './run.mjs';
@@ -29,6 +30,7 @@ export const programs = {
 };
 
 const ADDONS = [
+  'bcrypt',
   'better-sqlite3',
   'fs-native-extensions',
   'classic-level',
@@ -60,7 +62,7 @@ function unpackNode(lib, work, { os, node, nodeVersion }) {
 /** What third-party packages ship for compilers, bundlers, readers of their source and other processors. Licences stay. */
 function isUnused(path, { os, cpu }) {
   const folders =
-    /\/((better-sqlite3|classic-level|fs-native-extensions|rocksdb-js)\/(deps|src)|@types|node-addon-api|undici-types|dist-types|build\/esnext|\.bin|\.pnpm)$/;
+    /\/((bcrypt|better-sqlite3|classic-level|fs-native-extensions|rocksdb-js)\/(deps|src)|bcrypt\/(test|examples|\.github)|@types|node-addon-api|undici-types|dist-types|build\/esnext|\.bin|\.pnpm)$/;
   if (folders.test(path)) return true;
   // Either prebuilds/linux-x64.node or prebuilds/linux-x64/NAME.node. A universal binary is in prebuilds/darwin-x64+arm64/.
   if (path.includes('/prebuilds/')) {
@@ -163,6 +165,11 @@ function copyLibatomic(lib, system) {
   copyFileSync(libatomic, join(lib, 'system', 'libatomic.so.1'));
 }
 
+/** The build's code caches fit only its own Node. */
+function removeCodeCaches(lib) {
+  for (const path of globSync('*/dist/bundle/*.cache', { cwd: lib })) rmSync(join(lib, path));
+}
+
 function writeLaunchers(bin, { os }) {
   const [template, ending] = os === 'win32' ? ['launcher.cmd', '.cmd'] : ['launcher.sh', ''];
   const launcher = readFileSync(join(import.meta.dirname, template), 'utf8');
@@ -181,6 +188,7 @@ function writeLaunchers(bin, { os }) {
 export function makeProgramFolder({ folder, system, libraries, work, platform }) {
   const lib = join(folder, 'lib');
   writeLibrary(lib, { isForNpm: false });
+  if (platform.name !== ownPlatform()?.name) removeCodeCaches(lib);
   unpackNode(lib, work, platform);
   installDependencies(lib, libraries, work, platform);
   if (platform.os === 'linux') copyLibatomic(lib, system);

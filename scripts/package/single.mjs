@@ -1,4 +1,4 @@
-// Copies one built package to a folder from which it can be packed. A package that contains others, or SQLite's driver, runs this file as
+// Copies one built package to a folder from which it can be packed. A package that contains others, or a native package, runs this file as
 // its prepack script, so that `pnpm pack` includes them too.
 import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';

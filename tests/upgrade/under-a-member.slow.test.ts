@@ -25,12 +25,15 @@ function install(): Record<'folder' | 'program' | 'archive' | 'node', string> {
       filter,
     });
   };
-  for (const name of ['etcd', 'cli', 'base', 'wire', 'server', 'engine', 'mvcc']) {
+  for (const name of ['etcd', 'cli', 'base', 'wire', 'server', 'member', 'engine', 'mvcc']) {
     const from = join(ROOT, name === 'etcd' ? 'apps' : 'packages', name);
     copy(join(from, 'package.json'), `@kv/${name}/package.json`);
-    if (!['server', 'engine', 'mvcc'].includes(name)) copy(join(from, 'dist'), `@kv/${name}/dist`);
+    if (!['server', 'member', 'engine', 'mvcc'].includes(name))
+      copy(join(from, 'dist'), `@kv/${name}/dist`);
   }
   copy(join(ROOT, 'packages/mvcc/node_modules/better-sqlite3'), 'better-sqlite3');
+  for (const name of ['bcrypt', 'node-gyp-build'])
+    copy(join(ROOT, 'packages/member/node_modules', name), name);
   // As in the release archive, Node and a library lie beside our packages.
   copy(NODE, '@kv/node');
   const library = /\/\S*libgcc_s\S*/.exec(readFileSync('/proc/self/maps', 'utf8'))?.[0] ?? '';

@@ -25,9 +25,6 @@ if (word === 'gateway' || word === 'grpc-proxy') {
   printVersion();
 } else {
   await import('./node-modules.js');
-  // The heap flags need their own import. Node loads all modules of an import graph, which fills the heap, before it
-  // runs any of them.
-  await import('./heap.js');
   const { runMember } = await import('./own-modules.js');
-  await runMember(process.env);
+  await runMember();
 }

@@ -1,12 +1,13 @@
 /** Loads the code of a member: the bundle that the build has made, or else its thousand modules. */
-import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { loadBundle } from '@kv/cli/bundle';
+import { chunkLoader } from './held-code/chunks.js';
 import { holdCode, originalOf } from './held-code/hold.js';
 import { hasChanged } from './held-code/loader.js';
 import type * as Serve from './serve.js';
 
+const BUNDLE = new URL('bundle/start.js', import.meta.url);
 const ARCHIVE = new URL('bundle/held-code.bin', import.meta.url);
-const BUNDLE = new URL('bundle/serve.js', import.meta.url);
 
 /**
  * While `load` runs, each relative import is treated as the exact path of an ES module: no symbolic link is followed,
@@ -30,16 +31,21 @@ export async function loadOwnModules<T>(load: () => Promise<T>): Promise<T> {
 }
 
 /** `KV_BUNDLE=off` gives stack traces with the names of our modules, and lets a preload change them. Such a member does not hold its code. */
-export async function runMember(env: NodeJS.ProcessEnv): Promise<void> {
+export async function runMember(): Promise<void> {
+  if (process.env['KV_CODE_CACHE'] === 'write')
+    process.exit((await import('@kv/cli/compile-bundle')).rewriteCache(BUNDLE));
   const archive = originalOf(fileURLToPath(ARCHIVE));
   const node = originalOf(process.execPath);
   const hasInstallationChanged = (): boolean => hasChanged(archive) || hasChanged(node);
-  if (env['KV_BUNDLE'] === 'off' || !existsSync(BUNDLE)) {
+  const script = loadBundle(BUNDLE, 'installation')?.script;
+  // V8 would reject the code cache after the heap's flags are set. They must be set before the member's modules fill the heap.
+  await import('./heap.js');
+  if (script === undefined) {
     const { serveMember } = await loadOwnModules(() => import('./serve.js'));
     return serveMember({ hasInstallationChanged });
   }
   const held = holdCode(archive, node);
-  const { serveMember } = (await import(BUNDLE.href)) as typeof Serve;
+  const { serveMember } = chunkLoader(held, script)('./serve.js') as typeof Serve;
   if (hasChanged(archive)) {
     process.stderr.write(
       'Error: the installation changed while the member was loading; start it again\n',

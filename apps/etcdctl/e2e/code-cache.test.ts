@@ -4,9 +4,9 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { CodeCache } from '@kv/cli/code-cache';
 import { KVCTL, need, needs } from '@kv/harness';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { CodeCache } from '../src/code-cache.js';
 
 const BUNDLE = fileURLToPath(new URL('../dist/bundle/kvctl.js', import.meta.url));
 const NOBODY = 65_534;
@@ -39,7 +39,7 @@ function cacheFile(): string {
 const stamp = (): bigint => fs.statSync(cacheFile(), { bigint: true }).ctimeNs;
 
 function plant(source = fs.readFileSync(BUNDLE)): void {
-  CodeCache.open(BUNDLE, source)?.write({ code: Buffer.from('planted'), imported: [] });
+  CodeCache.ofUser(BUNDLE, source)?.write({ code: Buffer.from('planted'), imported: [] });
 }
 
 test('is written by the first run, and again only by a command that uses more modules', () => {
@@ -79,7 +79,8 @@ test.each([{ HOME: '' }, { HOME: '.', XDG_CACHE_HOME: 'caches' }])(
   },
 );
 
-const isRead = (): boolean => CodeCache.open(BUNDLE, fs.readFileSync(BUNDLE))?.read() !== undefined;
+const isRead = (): boolean =>
+  CodeCache.ofUser(BUNDLE, fs.readFileSync(BUNDLE))?.read() !== undefined;
 
 test('is not read if it belongs to another source of the same length', () => {
   plant();

@@ -15,5 +15,5 @@ it('loads the gRPC client, grpc-js, YAML, WebSockets, tokens and bcrypt only on 
   });
   expect(loaded).toContain('/node_modules/prom-client/');
   expect(loaded).not.toContain('/grpc-client.js');
-  expect(/node_modules\/(@grpc|yaml|ws|jose|bcryptjs)\//.exec(loaded)?.[1]).toBeUndefined();
+  expect(/node_modules\/(@grpc|yaml|ws|jose|bcrypt)\//.exec(loaded)?.[1]).toBeUndefined();
 });

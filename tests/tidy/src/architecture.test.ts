@@ -134,6 +134,8 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/server/gateway',
   ],
   '@kv/etcdutl': [
+    '@kv/cli/bundle',
+    '@kv/cli/compile-bundle',
     '@kv/cli/signals',
     '@kv/cli/working-directory',
     '@kv/age',
@@ -168,6 +170,8 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     '@kv/base/signals',
     '@kv/base/system',
     '@kv/base/v8-flags',
+    '@kv/cli/bundle',
+    '@kv/cli/compile-bundle',
     '@kv/cli/signals',
     '@kv/cli/working-directory',
     '@kv/console',
@@ -176,6 +180,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   '@kv/etcdctl': [
     '@kv/base/node-version',
+    '@kv/cli/bundle',
     '@kv/cli/signals',
     '@kv/cli/working-directory',
     '@kv/console',
@@ -212,7 +217,8 @@ const outside: Readonly<Record<string, readonly string[]>> = {
   '@peculiar/asn1-schema': ['@kv/etcdutl', '@kv/rpc', '@kv/server'],
   '@peculiar/asn1-x509': ['@kv/etcdutl', '@kv/rpc', '@kv/server'],
   jose: ['@kv/server'],
-  bcryptjs: ['@kv/server', '@kv/member'],
+  bcrypt: ['@kv/member'],
+  'node-gyp-build': ['@kv/member'],
   commander: ['@kv/simulator', '@kv/bench'],
   yaml: ['@kv/server', '@kv/ctl'],
   ws: ['@kv/server'],
@@ -348,7 +354,15 @@ const folderOrders: Readonly<Record<string, readonly string[]>> = {
     ...['calls', 'data', 'transport', 'operations', 'watch', 'kv', 'lease', 'cluster', 'cache'],
     ...['recipes', 'issued-folder.ts', 'base-client.ts', 'client.ts', '*'],
   ],
-  '@kv/cli': ['bytes.ts', 'go', 'grammar', 'index.ts'],
+  '@kv/cli': [
+    'bytes.ts',
+    'go',
+    'grammar',
+    'index.ts',
+    'code-cache.ts',
+    'compile-bundle.ts',
+    'bundle.ts',
+  ],
   '@kv/ctl': [
     'kubernetes',
     'decompress.ts',
@@ -473,6 +487,9 @@ describe.each(readPackages())('$manifest.name', ({ dir, manifest }) => {
       used.add('@peculiar/asn1-schema').add('@peculiar/asn1-x509');
     // This is a peer dependency, which Yarn does not install by itself.
     if (used.has('@peculiar/asn1-schema')) used.add('asn1js');
+    // bcrypt is required on demand. Our npm tarballs contain it, so they need its dependency.
+    if (sources.some(({ text }) => text.includes("(import.meta.url)('bcrypt')")))
+      used.add('bcrypt').add('node-gyp-build');
     expect([...declared].filter((name) => !used.has(name))).toEqual([]);
   });
 

@@ -53,6 +53,7 @@ it.each(named('darwin-arm64', 'windows-x64', 'linux-x64-musl'))(
     const patterns = [
       ...locked.map(({ binary }) => `${String(binary).replace(/@[\d.]+$/, '')}/**`),
       `better-sqlite3/prebuilds/${os}${musl}-${cpu}.node`,
+      `bcrypt/prebuilds/${os}-${cpu}/*${musl}.node`,
       `classic-level/prebuilds/${os}-*/*${musl}.node`,
       // This addon has no binary for musl, where a member locks its files without it.
       ...(musl === '' ? [`fs-native-extensions/prebuilds/${os}-${cpu}/*.node`] : []),

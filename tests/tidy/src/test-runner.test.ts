@@ -125,8 +125,12 @@ describe('the build before a test', () => {
     write(
       workspace.path,
       'scripts/bundle-daemon.mjs',
-      'scripts/bundle-kvctl.mjs',
+      'scripts/bundle-tool.mjs',
       'scripts/bundles.mjs',
+      'scripts/code-cache/etcd.txt',
+      'scripts/code-cache/functions.mjs',
+      'scripts/code-cache/kvutl.txt',
+      'scripts/code-cache/write.mjs',
     );
     write(workspace.path, 'packages/a/package.json');
     const before = fingerprintOf(workspace.path, 'build');

@@ -112,8 +112,8 @@ it('depends on what the packed packages take from others, also for backups in S3
   const packed = readPackages().filter(({ dir }) => !/testing|simulator|engine-/.test(dir));
   const needed = packed
     .flatMap(({ manifest: { dependencies = {} } }) => Object.keys(dependencies))
-    // SQLite's driver is inside the tarball.
-    .filter((name) => !name.startsWith('@kv/') && name !== 'better-sqlite3');
+    // SQLite's driver and bcrypt are inside the tarball.
+    .filter((name) => !name.startsWith('@kv/') && !['better-sqlite3', 'bcrypt'].includes(name));
   expect(Object.keys(manifest.dependencies)).toEqual(
     [...new Set([...needed, ...LOADED_ON_DEMAND])].sort(),
   );

@@ -3,6 +3,7 @@ import { existsSync, openSync, readSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { findNative, findPackage } from '@kv/cli/bundle';
 import { HeldCode, stampOf, type Addon, type Extent, type Original } from './loader.js';
 
 /** The archive begins with the extent of its index, as JSON that is padded to this length. */
@@ -13,18 +14,11 @@ export const originalOf = (path: string): Original => ({ path, stamp: stampOf(pa
 type Packages = Readonly<Record<'etcd' | 'server' | 'engine' | 'mvcc', string>>;
 
 function findPackages(): Packages {
-  const etcd = new URL('../../', import.meta.url).href;
-  // The package `@kv/etcd` has the others in its lib/, and the archive has them beside it. In a clone, they are found by name.
-  const packed = ['lib/', '../']
-    .map((path) => new URL(path, etcd))
-    .find((folder) => existsSync(new URL('server/dist/', folder)));
-  const find = (name: string, from: string): string =>
-    packed === undefined
-      ? new URL('.', pathToFileURL(createRequire(from).resolve(`@kv/${name}/package.json`))).href
-      : new URL(`${name}/`, packed).href;
-  const server = find('server', etcd);
-  const engine = find('engine', server);
-  return { etcd, server, engine, mvcc: find('mvcc', engine) };
+  const etcd = new URL('../../', import.meta.url);
+  const server = findPackage('server', etcd);
+  const engine = findPackage('engine', etcd, server);
+  const mvcc = findPackage('mvcc', etcd, engine);
+  return { etcd: etcd.href, server: server.href, engine: engine.href, mvcc: mvcc.href };
 }
 
 /** Holds the file from which a package has loaded its addon. */
@@ -39,9 +33,16 @@ const bindingOf = (name: string, from: string): unknown =>
   createRequire(createRequire(from).resolve(name))('./binding.js');
 
 function sqliteAddon(mvcc: string): Addon | undefined {
-  const vendored = './vendor/better-sqlite3/lib/index.js';
-  const name = existsSync(new URL(vendored, mvcc)) ? vendored : 'better-sqlite3';
-  return loadedAddon((bindingOf(name, mvcc) as { getBinding(): unknown }).getBinding());
+  const binding = bindingOf(findNative('better-sqlite3', new URL(mvcc)), mvcc) as {
+    getBinding(): unknown;
+  };
+  return loadedAddon(binding.getBinding());
+}
+
+function bcryptAddon({ etcd, server }: Packages): Addon | undefined {
+  const entry = findNative('bcrypt', findPackage('member', new URL(etcd), new URL(server)));
+  const load = createRequire(entry)('node-gyp-build') as (folder: string) => unknown;
+  return loadedAddon(load(dirname(entry)));
 }
 
 function optional<T>(find: () => T): T | undefined {
@@ -73,6 +74,8 @@ export function holdCode(archive: Original, node: Original): HeldCode {
     packages,
     addons: {
       'better-sqlite3': sqliteAddon(packages.mvcc),
+      // A member that lacks this one fails only when it gets a password.
+      bcrypt: optional(() => bcryptAddon(packages)),
       // The users of this one also work without it.
       'fs-native-extensions': optional(() =>
         loadedAddon(bindingOf('fs-native-extensions', packages.mvcc)),

@@ -79,6 +79,11 @@ export class HeldCode {
     return new URL(path, this.#held.packages[packageName]).href;
   }
 
+  /** Returns the text of a script in the archive. */
+  readScript(name: string): string {
+    return this.#read(name).toString('latin1');
+  }
+
   /** Takes the place of `import()` in the bundle. */
   async import(parentUrl: string, specifier: string): Promise<unknown> {
     if (modules.isBuiltin(specifier)) return import(specifier);

@@ -7,6 +7,7 @@ import { availableParallelism } from 'node:os';
 import { systemClock } from '@kv/base';
 import { HashQueue } from '@kv/load';
 import type { HashRequester, PasswordHasher } from '@kv/member';
+import { PASSWORD_BYTES_USED } from '@kv/member/bcrypt';
 import { RequestThread } from '@kv/threads';
 import type { BcryptTask } from './bcrypt-thread.js';
 import { KnownPasswords } from './known-passwords.js';
@@ -16,10 +17,6 @@ import { rpcErrorOf } from './wire-error.js';
 const THREADS_MAX = 2;
 /** The default bcrypt cost, which is the same as in etcd. */
 const COST = 10;
-/** bcrypt uses only this many bytes of a password, so a queued login keeps little more than these in memory. */
-const PASSWORD_BYTES_USED = 72;
-/** The library takes text, so it also needs the rest of a character that begins in the last used byte. */
-const PASSWORD_BYTES_KEPT = PASSWORD_BYTES_USED + 3;
 /** The number of characters that the salt and the digest take in a bcrypt hash. */
 const HASH_CHARACTERS = 53;
 
@@ -45,7 +42,7 @@ export function bcryptHasher(cost: number = COST): PasswordHasher {
       const verify = async (hash: Uint8Array): Promise<boolean> =>
         (await run({ password, hash: Uint8Array.from(hash) }, requester)) === true;
       if (stored === undefined || stored.length === 0) return verify(decoy).then(() => false);
-      return known.isRight(password.subarray(0, PASSWORD_BYTES_USED), stored, () => verify(stored));
+      return known.isRight(password, stored, () => verify(stored));
     },
   };
 }
@@ -64,9 +61,10 @@ export async function hashWithSalt(
   }
 }
 
+/** A queued login keeps no more of its password in memory than bcrypt uses. */
 function usedPartOf(password: string): Uint8Array {
   const bytes = Buffer.from(password.slice(0, PASSWORD_BYTES_USED + 1));
-  return Uint8Array.from(bytes.subarray(0, PASSWORD_BYTES_KEPT));
+  return Uint8Array.from(bytes.subarray(0, PASSWORD_BYTES_USED));
 }
 
 type BcryptThread = RequestThread<BcryptTask, string | boolean>;

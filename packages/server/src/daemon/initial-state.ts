@@ -7,13 +7,13 @@ import { enforce } from '@kv/base/preflight';
 import { passwordOfFile, readSecretFile } from '@kv/base/secrets';
 import { initialStateFolder, writeInitialState } from '@kv/member';
 import type { MemberConfig, StartProgress } from '@kv/member';
+import { SALT_BYTES } from '@kv/member/bcrypt';
 import { hashWithSalt } from '../auth/password-hasher.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
 import { systemText } from '../logging/sink.js';
 import { codesOf, StartError } from './start-error.js';
 
 const TITLE = 'failed to build the initial state';
-const SALT_BYTES = 16;
 
 /** See `RepairHost.prepareInitialState`. */
 export async function prepareInitialState(

@@ -1,4 +1,4 @@
-/** Goal: stored hashes keep matching. Method: compare with the hashes that `@node-rs/bcrypt` has computed, which stores may hold. */
+/** Goal: stored hashes keep matching. Method: compare with the hashes that the libraries of earlier releases have computed, which stores may hold. */
 import { expect, it } from 'vitest';
 import { hashOf, matches } from './bcrypt.js';
 
@@ -12,9 +12,10 @@ it.each([
   ['x'.repeat(71), '$2a$04$./CgKyPTXlcGkYo5xL1s9uBLOiqQXmR1pzSCLQiXuD70nOmXBI.zS'],
   ['x'.repeat(72), '$2a$04$./CgKyPTXlcGkYo5xL1s9ur4.s8EOGshY8x/e3Gy8wC.0xOiE2wbu'],
   [`${'x'.repeat(71)}😀`, '$2a$04$./CgKyPTXlcGkYo5xL1s9u5ogfUReIyUS1FTWBxwFgaBJe2VZcauu'],
+  ['x'.repeat(260), '$2a$04$./CgKyPTXlcGkYo5xL1s9ur4.s8EOGshY8x/e3Gy8wC.0xOiE2wbu'],
   ['é'.repeat(40), '$2a$04$./CgKyPTXlcGkYo5xL1s9uZ3ovrfeWhGUOpze/RPz9C4i5T52aFnq'],
 ])('hashes %j', (text, hash) => {
-  const password = Buffer.from(text).subarray(0, 75);
+  const password = Buffer.from(text);
   expect(hashOf(password, 4, salt)).toBe(hash);
   expect(matches(password, hash)).toBe(true);
   expect(matches(Buffer.from(`y${text}`), hash)).toBe(false);
@@ -25,6 +26,8 @@ it.each([
   ['$2x$04', true],
   ['$2y$04', true],
   ['$2a$99', false],
+  ['$2a$03', false],
+  ['$2a$32', false],
   ['$9a$04', false],
   ['', false],
 ])('judges a hash that begins with %j', (start, isValid) => {

@@ -1,6 +1,7 @@
 /**
- * Keeps V8's compiled code of a script in the user's cache folder. V8 runs such code unchecked, and compares only the length of the source. So
- * a cache is read only if no other user could have written it, and if one checksum matches both it and the source. Any problem costs only time.
+ * Keeps V8's compiled code of a script, beside the script or in the user's cache folder. V8 runs such code unchecked, and compares only the length
+ * of the source. So a cache is read only if it is as well protected as the script or private to the user, and if one checksum matches both it and
+ * the source. Any problem with reading costs only time.
  */
 import type { Stats } from 'node:fs';
 
@@ -12,6 +13,7 @@ const { crc32 } = process.getBuiltinModule('node:zlib');
 /** A file has the checksum, the length of the code, the code, and then the imports as JSON. V8 wants the code aligned to eight bytes. */
 const CHECKSUM_BYTES = 4;
 const HEADER_BYTES = 8;
+const WRITABLE_BY_GROUP = 0o020;
 const WRITABLE_BY_OTHERS = 0o022;
 
 export interface CachedCode {
@@ -24,6 +26,8 @@ export interface CachedCode {
 const user = process.geteuid?.();
 const isPrivate = ({ uid, mode }: Stats): boolean =>
   user === undefined || (uid === user && (mode & WRITABLE_BY_OTHERS) === 0);
+
+const isTurnedOff = (): boolean => process.env['NODE_DISABLE_COMPILE_CACHE'] !== undefined;
 
 /** An empty or relative `HOME` gives no folder, because the cache would be left in every working directory. */
 function folderOfUser(): string | undefined {
@@ -45,22 +49,42 @@ function makeFolder(path: string, parentsMax: number): void {
 export class CodeCache {
   readonly #path: string;
   readonly #sourceChecksum: number;
+  readonly #mode: number;
+  readonly #isTrusted: (file: Stats) => boolean;
 
-  private constructor(path: string, source: Uint8Array) {
+  private constructor(
+    path: string,
+    source: Uint8Array,
+    mode: number,
+    isTrusted: (file: Stats) => boolean,
+  ) {
     this.#path = path;
-    this.#sourceChecksum = crc32(source, crc32(`${process.version} ${process.arch}`));
+    this.#mode = mode;
+    this.#isTrusted = isTrusted;
+    const node = `${process.version} ${process.platform} ${process.arch}`;
+    this.#sourceChecksum = crc32(source, crc32(node));
+  }
+
+  /** Returns the cache that belongs to the installation. It is read only if whoever can write it could also change the script. */
+  static beside(scriptPath: string, source: Uint8Array): CodeCache {
+    const script = fs.statSync(scriptPath);
+    const isTrusted = ({ uid, gid, mode }: Stats): boolean =>
+      (uid === script.uid || uid === 0) &&
+      (mode & WRITABLE_BY_OTHERS & ~script.mode) === 0 &&
+      (gid === script.gid || (mode & WRITABLE_BY_GROUP) === 0);
+    return new CodeCache(`${scriptPath}.cache`, source, script.mode & 0o644, isTrusted);
   }
 
   /** Returns undefined if this user has no private folder for it. Each installation has one file, which the next version replaces. */
-  static open(scriptPath: string, source: Uint8Array): CodeCache | undefined {
-    if (process.env['NODE_DISABLE_COMPILE_CACHE'] !== undefined) return undefined;
+  static ofUser(scriptPath: string, source: Uint8Array): CodeCache | undefined {
+    if (isTurnedOff()) return undefined;
     try {
       // This throws if HOME is not set and the user id has no entry in /etc/passwd, which is common in containers.
       const folder = folderOfUser();
       if (folder === undefined) return undefined;
       makeFolder(folder, 2);
       if (!isPrivate(fs.lstatSync(folder))) return undefined;
-      return new CodeCache(join(folder, crc32(scriptPath).toString(16)), source);
+      return new CodeCache(join(folder, crc32(scriptPath).toString(16)), source, 0o600, isPrivate);
     } catch {
       return undefined;
     }
@@ -68,7 +92,7 @@ export class CodeCache {
 
   read(): CachedCode | undefined {
     try {
-      const bytes = readPrivateFile(this.#path);
+      const bytes = isTurnedOff() ? undefined : readTrustedFile(this.#path, this.#isTrusted);
       if (bytes === undefined) return undefined;
       if (bytes.readUInt32LE(0) !== this.#checksumOf(bytes)) return undefined;
       const codeEnd = HEADER_BYTES + bytes.readUInt32LE(CHECKSUM_BYTES);
@@ -81,18 +105,14 @@ export class CodeCache {
 
   /**
    * Writes the file in place, so that a killed command leaves no temporary file. The checksum rejects what is torn by that, or by
-   * two commands that write at once, and the next run then replaces it.
+   * two commands that write at once, and the next run then replaces it. Throws if the file cannot be written.
    */
   write({ code, imported }: CachedCode): void {
     const header = Buffer.alloc(HEADER_BYTES);
     header.writeUInt32LE(code.length, CHECKSUM_BYTES);
     const bytes = Buffer.concat([header, code, Buffer.from(JSON.stringify(imported))]);
     bytes.writeUInt32LE(this.#checksumOf(bytes));
-    try {
-      replaceFile(this.#path, bytes);
-    } catch {
-      // The command has succeeded, and the next one compiles its code again.
-    }
+    replaceFile(this.#path, bytes, this.#mode);
   }
 
   #checksumOf(file: Buffer): number {
@@ -100,9 +120,9 @@ export class CodeCache {
   }
 }
 
-function replaceFile(path: string, bytes: Buffer): void {
+function replaceFile(path: string, bytes: Buffer, mode: number): void {
   fs.rmSync(path, { force: true });
-  const descriptor = fs.openSync(path, 'wx', 0o600);
+  const descriptor = fs.openSync(path, 'wx', mode);
   try {
     fs.writeFileSync(descriptor, bytes);
   } catch (error) {
@@ -115,12 +135,12 @@ function replaceFile(path: string, bytes: Buffer): void {
 }
 
 /** Examines the open file, because its path could be replaced in between. */
-function readPrivateFile(path: string): Buffer | undefined {
+function readTrustedFile(path: string, isTrusted: (file: Stats) => boolean): Buffer | undefined {
   const { O_RDONLY, O_NONBLOCK } = fs.constants;
   const descriptor = fs.openSync(path, O_RDONLY | O_NONBLOCK);
   try {
     const stats = fs.fstatSync(descriptor);
-    return stats.isFile() && isPrivate(stats) ? fs.readFileSync(descriptor) : undefined;
+    return stats.isFile() && isTrusted(stats) ? fs.readFileSync(descriptor) : undefined;
   } finally {
     fs.closeSync(descriptor);
   }
