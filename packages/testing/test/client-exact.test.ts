@@ -528,7 +528,7 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       }),
       '{"l":[{"a":2.1,"b":"B"},{"a":1.1,"b":"A"}]}',
       (old) => ({ l: listOf(old).map((each) => ({ ...each, a: Number(each['a']) + 10 })) }),
-      /"l.0" loses the converted fields that tell it from a similar object/,
+      /"l.0" may have been moved by the schema/,
     ],
     [
       'the same if the elements also have a field that does not tell them apart',
@@ -539,7 +539,7 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       }),
       '{"l":[{"d":0,"a":2.1,"b":"B"},{"d":0,"a":1.1,"b":"A"}]}',
       (old) => ({ l: listOf(old).map((each) => ({ ...each, a: Number(each['a']) + 10 })) }),
-      /"l.0" loses the converted fields that tell it from a similar object/,
+      /"l.0" may have been moved by the schema/,
     ],
     [
       'a change of rounded elements that a field tells apart',
@@ -592,6 +592,46 @@ describe.each(Object.entries(ways))('%s', (_name, write) => {
       '{"l":[{"t":"[1]","b":"A"},{"t":"[2]","b":"B"}]}',
       (old) => ({ l: listOf(old).slice(1) }),
       '{"l":[{"t":"[2]","b":"B"}]}',
+    ],
+    [
+      'a new field in elements that the schema has converted and sorted',
+      z.object({
+        l: z
+          .array(z.object({ on: z.stringbool(), d: n.optional() }))
+          .transform((l) => l.toSorted((x, y) => Number(x.on) - Number(y.on))),
+      }),
+      '{"l":[{"on":"yes"},{"on":"no"}]}',
+      (old) => ({ l: listOf(old).map((each) => (each['on'] ? { ...each, d: 9 } : each)) }),
+      /"l.0" may have been moved by the schema/,
+    ],
+    [
+      'a filter of sorted elements, of which the schema rounds one and fills in another',
+      z.object({
+        l: z
+          .array(z.object({ a: n.transform(Math.round).default(0) }))
+          .transform((l) => l.toSorted((x, y) => x.a - y.a)),
+      }),
+      '{"l":[{"a":2.1,"b":"A"},{"b":"B"}]}',
+      (old) => ({ l: listOf(old).slice(1) }),
+      /"l.0" may have been moved by the schema/,
+    ],
+    [
+      'a change of the converted fields that alone tell elements apart, if the schema does not sort',
+      z.object({ l: z.array(z.object({ a: n.transform(Math.round) })) }),
+      '{"l":[{"a":2.1,"b":"B"},{"a":1.1,"b":"A"}]}',
+      (old) => ({ l: listOf(old).map((each) => ({ ...each, a: Number(each['a']) + 10 })) }),
+      '{"l":[{"a":12,"b":"B"},{"a":11,"b":"A"}]}',
+    ],
+    [
+      'a new field in sorted elements, of which only one has its converted field',
+      z.object({
+        l: z
+          .array(z.object({ on: z.stringbool().default(false), d: n.optional() }))
+          .transform((l) => l.toSorted((x, y) => Number(x.on) - Number(y.on))),
+      }),
+      '{"l":[{"on":"yes","b":"A"},{"b":"B"},{"b":"C"}]}',
+      (old) => ({ l: listOf(old).map((each) => (each['on'] ? { ...each, d: 9 } : each)) }),
+      /"l.0" may have been moved by the schema/,
     ],
     [
       'a change beside a URL in another spelling',

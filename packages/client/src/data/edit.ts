@@ -8,6 +8,7 @@ import { checkIdentities, Unclear, Usage } from './identity.js';
 import { parseJson, parseKeepingNumbers } from './json-numbers.js';
 import { observeJson, type KeyValue } from './key-value.js';
 import { Origins, textOf, thawed, type Origin } from './origin.js';
+import { findMisplaced } from './reordering.js';
 import { MISSING, restore } from './restore.js';
 import { Encoded, type Scope } from './scope.js';
 import { attempt, strictJson } from './strict-json.js';
@@ -116,6 +117,9 @@ export class Edits<Value, Input> {
       const before = origins.guarded.length;
       edit.origin = origins.trace(parseKeepingNumbers(kv.text()), value);
       edit.guarded = origins.guarded.slice(before);
+      const { check, stringify } = this.#json;
+      if (check)
+        findMisplaced(edit.origin, value, (json) => check(stringify(json)), origins.misplaced);
     }
     if (origins.guarded.length > 0) {
       // The objects of the other values must be recognized too, or they could pass for clones of those with hidden fields.

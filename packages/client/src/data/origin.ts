@@ -90,68 +90,9 @@ function holdsInstance(value: unknown): boolean {
 
 export const lengthOf = (value: unknown): number => (Array.isArray(value) ? value.length : -1);
 
-/** Gives all spellings of a value the same form. */
-function plain(value: unknown): unknown {
-  const json = jsonOf(value);
-  // The prefix tells an array from the text that a schema has parsed it from.
-  if (isContainer(json)) return `\0${textOf(json)}`;
-  const text = String(isLiteral(json) ? json.rawJSON : json);
-  return Number(text) || (/^\d{4}-/.test(text) && Date.parse(text)) || text.trim().toLowerCase();
-}
-
-/**
- * Whether the schema has moved the objects within an array or an object, as one that sorts them does. Their places then do not say which
- * stored object each one is. A conversion or a default makes a new value, whereas after a move the value of a field is missing in its
- * own place, and shows in that of a sibling.
- */
-function isReordered(json: Fields, parts: ReadonlyMap<string, Origin>): boolean {
-  const siblings = [...parts].filter(([, part]) => part.parts);
-  if (siblings.length < 2) return false;
-  const arrived = new Map<string, Set<unknown>>();
-  function collect(shown: unknown, origin: Origin): void {
-    for (const [name, part] of origin.parts ?? []) {
-      if (!part.isAltered) continue;
-      const value = fieldOf(jsonOf(shown), name);
-      if (part.parts) collect(value, part);
-      else arrived.set(name, (arrived.get(name) ?? new Set()).add(plain(value)));
-    }
-  }
-  const hasLeft = (name: string, stored: unknown): boolean =>
-    arrived.get(name)?.has(plain(stored)) === true;
-  const lacks = ({ stored, hidden, parts: fields }: Origin): boolean =>
-    hidden.some((name) => hasLeft(name, fieldOf(stored, name))) ||
-    [...(fields ?? [])].some(([name, part]) =>
-      part.parts ? !part.isExact && lacks(part) : part.isConverted && hasLeft(name, part.stored),
-    );
-  for (const [name, part] of siblings) collect(json[name], part);
-  return arrived.size > 0 && siblings.some(([, part]) => lacks(part));
-}
-
-/**
- * Returns the elements or fields that the schema may have both converted and exchanged, which leaves no trace. Such an object shares
- * a converted field with a sibling, and shows no stored value that is only its own.
- */
-function exchangeable(parts: ReadonlyMap<string, Origin>): Origin[] {
-  const siblings = [...parts.values()].filter((each) => each.isConverted && each.parts);
-  const counts = new Map<string, number>();
-  const count = (entry: string): Map<string, number> =>
-    counts.set(entry, (counts.get(entry) ?? 0) + 1);
-  const entryOf = (name: string, { stored }: Origin): string =>
-    JSON.stringify([name, plain(stored)]);
-  const fieldsOf = (sibling: Origin): [string, Origin][] =>
-    [...(sibling.parts ?? [])].filter(([, { stored }]) => stored !== undefined);
-  for (const [name, field] of siblings.length > 1 ? siblings.flatMap(fieldsOf) : []) {
-    count(entryOf(name, field));
-    if (field.isConverted) count(name);
-  }
-  return siblings.filter((sibling) => {
-    const fields = fieldsOf(sibling);
-    return (
-      fields.some(([name, field]) => field.isConverted && (counts.get(name) ?? 0) > 1) &&
-      !fields.some(([name, field]) => !field.isConverted && counts.get(entryOf(name, field)) === 1)
-    );
-  });
-}
+/** Returns what the output of the schema has at a path. */
+export const shownAt = (root: unknown, { path }: { readonly path: readonly string[] }): unknown =>
+  jsonOf(path.reduce((each, name) => fieldOf(jsonOf(each), name), root));
 
 /** Whether JSON would write other digits for a number than those that are stored, and not merely `2` for `2.0`. */
 const losesDigits = ({ stored, isExact, text }: Origin): boolean =>
@@ -172,8 +113,6 @@ export class Origins {
   readonly #namesBesideHidden = new Set<string>();
   /** The origins within objects that the schema has reordered. Their stored JSON may be that of a sibling. */
   readonly misplaced: Set<Origin> = new Set();
-  /** The objects that the schema may have exchanged, by themselves and by the origins within them. */
-  readonly doubtful: Map<Origin, Origin> = new Map();
   /** The origins that have hidden fields at any depth. */
   readonly hiding: Origin[] = [];
   readonly #marked = new Set<unknown>();
@@ -187,7 +126,6 @@ export class Origins {
     const earlier = stored === value ? this.known.get(value) : undefined;
     if (earlier) return earlier;
 
-    const guardedBefore = this.guarded.length;
     const parts = new Map<string, Origin>();
     const hidden = Object.keys(stored).filter(
       (name) => fieldOf(json, name) === undefined && stored[name] !== undefined,
@@ -209,9 +147,6 @@ export class Origins {
       needsMark ||= part.isConverted || losesDigits(part);
       if (hidden.length > 0) this.#namesBesideHidden.add(name);
     }
-    if (isAltered && (hides || (isConverted && Array.isArray(json))) && isReordered(json, parts))
-      for (const inner of this.guarded.slice(guardedBefore)) this.misplaced.add(inner);
-    if (isConverted && hides) for (const part of exchangeable(parts)) this.#doubt(part, part);
     const origin = {
       stored,
       text: comparable(textOf(value, parts)),
@@ -230,11 +165,6 @@ export class Origins {
     } else if (needsMark) this.mark(value);
     else this.#unmarked.push(value as object);
     return origin;
-  }
-
-  #doubt(origin: Origin, whole: Origin): void {
-    this.doubtful.set(origin, whole);
-    for (const part of origin.parts?.values() ?? []) if (part.hides) this.#doubt(part, whole);
   }
 
   #traceLeaf(stored: unknown, value: unknown): Origin {

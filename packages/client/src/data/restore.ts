@@ -16,6 +16,7 @@ import {
   isSpelling,
   lengthOf,
   Place,
+  shownAt,
   textOf,
   type Origin,
   type Origins,
@@ -43,12 +44,6 @@ function change(leaves: readonly Leaf[], valueOf: (leaf: Leaf) => unknown): () =
   };
 }
 
-function keepsConverted({ isConverted, parts, text }: Origin, value: unknown): boolean {
-  if (!isConverted) return true;
-  if (parts === undefined) return text === textOf(value);
-  return [...parts].every(([name, part]) => keepsConverted(part, fieldOf(jsonOf(value), name)));
-}
-
 /** What the result was made from: the schema's output, or `kv.json()`. It may be `either` if it was rebuilt after a call of that. */
 export type Source = 'schema' | 'stored' | 'either';
 
@@ -65,8 +60,6 @@ class Copier {
   readonly #renewed = new Set<Place>();
   /** The new objects and arrays that `#refuseMovedClone` has not examined, by their paths. */
   readonly #unexamined = new Map<string, Newcomer>();
-  /** The doubtful objects that keep their converted fields. Those are stored as they were, so the schema would reveal a wrong match. */
-  readonly #intact = new Set<Origin>();
 
   constructor(origins: Origins, usage: Usage) {
     this.#origins = origins;
@@ -142,19 +135,6 @@ class Copier {
     }
   }
 
-  /** Refuses an object that may not be the one that is stored in its place, because it would get another's hidden fields. */
-  #refuseMisplaced(origin: Origin, value: unknown, path: Path): void {
-    if (this.#origins.misplaced.has(origin))
-      throw new Unclear(path, 'may have been moved by the schema, as by a sort');
-    const whole = this.#origins.doubtful.get(origin);
-    if (whole === origin && keepsConverted(origin, value)) this.#intact.add(origin);
-    else if (whole && (whole === origin || !this.#intact.has(whole)))
-      throw new Unclear(
-        path,
-        'loses the converted fields that tell it from a similar object, and the schema may have exchanged the two',
-      );
-  }
-
   #addNewcomer(value: unknown, place: Place, path: Path): void {
     this.#renewed.add(place);
     const json = jsonOf(value);
@@ -170,7 +150,8 @@ class Copier {
     const json = jsonOf(value);
     const name = path.at(-1) ?? '';
     const last = found.at(-1);
-    for (const origin of found) this.#refuseMisplaced(origin, value, path);
+    if (found.some((origin) => this.#origins.misplaced.has(origin)))
+      throw new Unclear(path, 'may have been moved by the schema, as by a sort');
     if (!isContainer(json) || (last && !last.parts)) {
       const origin = last?.parts ? undefined : last;
       holder[name] = origin ? origin.stored : value;
@@ -287,10 +268,6 @@ const isDefault = ({ origin, value }: Leaf): boolean =>
   (origin.stored === undefined || (origin.stored === null && !isSpelling(null, value)));
 
 const isAltered = (leaf: Leaf): boolean => isDefault(leaf) || leaf.origin?.isConverted === true;
-
-/** Returns what the output of the schema has at the place of a leaf. */
-const shownAt = (root: unknown, { path }: Pick<Leaf, 'path'>): unknown =>
-  jsonOf(path.reduce((each, name) => fieldOf(jsonOf(each), name), root));
 
 /** Returns what to store for a leaf that reads differently. A default stays omitted, because the schema may refuse it as input. */
 const asRead = (output: unknown, leaf: Leaf): unknown =>
