@@ -51,6 +51,15 @@ it('commits the creation of root with the founders', async () => {
   );
 });
 
+it('takes the record of a superseded cluster with the state', async () => {
+  const disk = new FaultyDisk(() => 0);
+  await build(disk, 'a', 'hash');
+  for (const { memberDir } of [staged, dirs]) disk.makeDirectory(memberDir);
+  disk.place(join(staged.memberDir, 'supersedes'), Buffer.from('a1:b2'));
+  await takeInitialState(dirs, disk);
+  expect(readSmallFile(disk, join(dirs.memberDir, 'supersedes'))).toBe('a1:b2');
+});
+
 it.each(['none', 'all', 'sectors'] as const)(
   'has no WAL without its store after a power failure that keeps %s',
   async (policy) => {

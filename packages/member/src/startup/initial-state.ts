@@ -87,8 +87,8 @@ export async function takeInitialState(dirs: DataDir, fileSystem: FileSystem): P
     await fileSystem.syncDirectory(dirs.snapDir);
   }
   await move(staged.snapDir, dirs.snapDir, /\.snap$/);
-  // The builder may have added notes for the member, such as where its backup continues.
-  await move(staged.memberDir, dirs.memberDir, /\.json$/);
+  // The builder may have added notes for the member, such as where its backup continues, and which cluster it supersedes.
+  await move(staged.memberDir, dirs.memberDir, /\.json$|^supersedes$/);
   if ((await move(staged.walDir, dirs.walDir, /\.wal$/)) > 0) return;
   throw new MemberError(
     'damaged_data',
