@@ -20,8 +20,8 @@ const BATCH = 200;
 const etcd: Programs = { daemon: etcdPath(), ctl: etcdPath('etcdctl') };
 const ours = (...nodeArgs: string[]): Programs => ({ daemon: DAEMON, ctl: KVCTL, nodeArgs });
 
-/** A hook does not see kvctl's bundle, which is no module. */
-const ACCEPT_EVERYTHING = `if (process.argv[1]?.includes('etcdctl')) process.env.KV_BUNDLE = 'off';
+/** A hook does not see the bundles of the daemon and of kvctl, which are no modules. */
+const ACCEPT_EVERYTHING = `process.env.KV_BUNDLE = 'off';
 process.getBuiltinModule('node:module').registerHooks({
   load(url, context, next) {
     const loaded = next(url, context);
