@@ -1,5 +1,6 @@
 /** The clients of a test cluster. Each is a simulated process with its own clock, and is closed with the cluster. */
 import { Client, type ClientOptions } from '@kv/client';
+import { seededRandom } from '@kv/member/testing';
 import type { VirtualClock } from './clock/virtual-clock.js';
 import { TestClusterError } from './errors.js';
 import type { MemberName } from './options.js';
@@ -25,14 +26,16 @@ export class ClusterClients {
   readonly #members: readonly TestMember[];
   /** Whether time advances automatically for pending calls. */
   readonly #drives: boolean;
+  readonly #random: (bound: number) => number;
   readonly #sites = new Map<Client, ClientSite>();
   readonly #undrive = new Map<ClientSite, () => void>();
   #count = 0;
 
-  constructor(clock: VirtualClock, members: readonly TestMember[], drives: boolean) {
+  constructor(clock: VirtualClock, members: readonly TestMember[], drives: boolean, seed: number) {
     this.#clock = clock;
     this.#members = members;
     this.#drives = drives;
+    this.#random = seededRandom(seed);
   }
 
   connect(): { readonly site: ClientSite; readonly connection: Connection } {
@@ -54,7 +57,8 @@ export class ClusterClients {
       members === undefined
         ? connection.endpoints
         : members.flatMap((name) => this.#endpointsOf(name));
-    const client = await Client.open({ ...options, ...connection, endpoints });
+    const random = options.random ?? ((): number => this.#random(2 ** 32) / 2 ** 32);
+    const client = await Client.open({ ...options, ...connection, endpoints, random });
     this.#sites.set(client, site);
     return client;
   }

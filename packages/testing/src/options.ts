@@ -16,8 +16,8 @@ export interface TestClusterOptions {
   /** The number of members, from 1 to 5. Default 1. */
   readonly members?: MemberCount;
   /**
-   * An integer that seeds all randomness in the members. The same seed and the same steps give the same elections and
-   * IDs. Default 1.
+   * An integer that seeds all randomness in the members, and the jitter of the clients that `client` opens. The same seed and the same
+   * steps give the same elections, IDs and delays. Default 1.
    */
   readonly seed?: number;
   /**
@@ -50,6 +50,7 @@ export interface MemberPlan {
 
 export interface ClusterPlan {
   readonly members: readonly MemberPlan[];
+  readonly clientsSeed: number;
   readonly time: 'onDemand' | 'manual';
   readonly wallStartMs: number | undefined;
 }
@@ -71,6 +72,7 @@ export function planOf(options: TestClusterOptions): ClusterPlan {
   const chosen = NAMES.slice(0, members);
   const initialCluster = chosen.map((name) => ({ name, peerUrls: [peerUrl(name)] }));
   return {
+    clientsSeed: ~seed,
     time,
     wallStartMs: startDate?.getTime(),
     members: chosen.map((name, n) => ({

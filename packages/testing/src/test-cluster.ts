@@ -98,7 +98,8 @@ export class TestCluster implements AsyncDisposable {
     this.#members = plan.members.map(({ seed, ...member }) => {
       return new TestMember({ ...member, ...ground, random: seededRandom(seed) });
     });
-    this.#clients = new ClusterClients(this.#clock, this.#members, plan.time === 'onDemand');
+    const drives = plan.time === 'onDemand';
+    this.#clients = new ClusterClients(this.#clock, this.#members, drives, plan.clientsSeed);
     clusterParts.set(this, { ...ground, members: this.#members });
   }
 

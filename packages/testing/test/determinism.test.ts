@@ -31,3 +31,15 @@ test('the same seed tells the same story', async () => {
 test('another seed tells another one', async () => {
   expect(await story(43)).not.toEqual(await story(42));
 });
+
+test("the seed chooses the clients' jitter, unless a client has its own `random`", async () => {
+  const drawn = async (seed: number, options = {}) => {
+    await using cluster = await createTestCluster({ seed });
+    const clients = [await cluster.client(options), await cluster.client(options)];
+    return clients.map(({ raw }) => raw.random());
+  };
+  const first = await drawn(42);
+  expect(await drawn(42)).toEqual(first);
+  expect(new Set([...first, ...(await drawn(43))]).size).toBe(4);
+  expect(await drawn(42, { random: () => 0.5 })).toEqual([0.5, 0.5]);
+});
