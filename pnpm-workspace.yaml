@@ -50,11 +50,11 @@ catalog:
   ioredis: 6.2.0
   jose: 6.3.3
   node-gyp-build: 4.8.4
+  oxfmt: 0.86.0
   oxlint: 1.101.0
   oxlint-plugin-eslint: 1.100.0
   oxlint-tsgolint: 7.1.2003
   preact: 11.3.1
-  prettier: 3.10.3
   prom-client: 15.1.3
   publint: 0.3.25
   puppeteer-core: 26.4.0

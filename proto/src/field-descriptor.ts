@@ -7,7 +7,15 @@ export interface FieldDescriptor {
   /** `rangeEnd`. */
   readonly jsonName: string;
   readonly type:
-    'bytes' | 'string' | 'bool' | 'int32' | 'uint32' | 'int64' | 'uint64' | 'enum' | 'message';
+    | 'bytes'
+    | 'string'
+    | 'bool'
+    | 'int32'
+    | 'uint32'
+    | 'int64'
+    | 'uint64'
+    | 'enum'
+    | 'message';
   /** Full name of the enum or message. */
   readonly of?: string;
   readonly repeated?: boolean;

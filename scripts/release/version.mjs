@@ -109,7 +109,7 @@ function raiseVersion(tree) {
   const copying = outdatedFiles(version, tree);
   for (const path of copying) rewrite(path, (text) => withVersion(text, version));
   // A longer version changes the width of tables.
-  tool('prettier', '--write', '--ignore-unknown', ...copying);
+  tool('oxfmt', '--no-error-on-unmatched-pattern', ...copying);
   return version;
 }
 

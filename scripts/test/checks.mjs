@@ -4,10 +4,10 @@ import { nodeBin, toolCommand } from '../toolchain.mjs';
 /** These wait for no timer and read nothing that a test writes, so they can run in the background. The longest come first. */
 const STATIC = {
   types: 'turbo',
-  format: [...toolCommand('prettier'), '--check', '.'],
   lint: toolCommand('oxlint'),
   'released-types': [nodeBin, 'tests/compatibility/types.mjs', 'check', '.'],
   licences: [nodeBin, 'scripts/check-licences.mjs'],
+  format: [...toolCommand('oxfmt'), '--check'],
 };
 /** Packing writes to folders that tests also use, so no test runs beside these. */
 const ARTIFACTS = {

@@ -24,7 +24,7 @@ export const familiesOfEtcd: Readonly<Record<string, EtcdFamily>> = JSON.parse(
 ) as Record<string, EtcdFamily>;
 
 /**
- * Rewrites `docs/metrics.json` with the families that real etcd exports, keeping the reasons. Run Prettier on the file
+ * Rewrites `docs/metrics.json` with the families that real etcd exports, keeping the reasons. Run `npm run format`
  * afterwards.
  */
 export function record(found: ReadonlyMap<string, Family>): void {

@@ -105,7 +105,8 @@ export type Note = Moment & Place & NoteSubject;
 
 /** The record of a check of the digests, or of a restore verification with a key of these recipients. */
 type CheckSubject =
-  { readonly kind: 'checked' } | { readonly kind: 'verified'; readonly recipients: string };
+  | { readonly kind: 'checked' }
+  | { readonly kind: 'verified'; readonly recipients: string };
 
 /**
  * The notes that only an encrypted backup has. An encrypted file without a digest file is listed among them as `unfinished`, so that it is

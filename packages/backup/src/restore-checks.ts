@@ -62,20 +62,18 @@ export function checkFounderUrls({
   initialCluster,
 }: Pick<MemberConfig, 'initialCluster'>): readonly CheckResult[] {
   const members = initialCluster.map(({ name, peerUrls }) => ({ label: name, peerUrls }));
-  return (
-    members
-      .map((member) =>
-        checkPeerUrls({ ...member, others: members.filter((each) => each !== member) }),
-      )
-      .filter(({ outcome }) => outcome !== 'passed')
-      // The harm is not certain, because all members may run on one machine.
-      .map(({ check, cause }) =>
-        resultsOf(check).warning(
-          cause,
-          'unless all members run on one machine, restore them with their addresses in the network in --initial-cluster',
-        ),
-      )
-  );
+  return members
+    .map((member) =>
+      checkPeerUrls({ ...member, others: members.filter((each) => each !== member) }),
+    )
+    .filter(({ outcome }) => outcome !== 'passed')
+    // The harm is not certain, because all members may run on one machine.
+    .map(({ check, cause }) =>
+      resultsOf(check).warning(
+        cause,
+        'unless all members run on one machine, restore them with their addresses in the network in --initial-cluster',
+      ),
+    );
 }
 
 /** The restore itself refuses features of a newer release of this store. A newer etcd shows only in the storage version. */

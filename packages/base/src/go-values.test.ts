@@ -12,7 +12,8 @@ import {
 
 const valueOf = <T>(
   parsed:
-    { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string },
+    | { readonly ok: true; readonly value: T }
+    | { readonly ok: false; readonly reason: string },
 ): T | string => (parsed.ok ? parsed.value : parsed.reason);
 
 describe('Go values', () => {

@@ -5,7 +5,8 @@
 
 /** The result of parsing: either a value, or the reason why the text is invalid. */
 export type Parsed<T> =
-  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly reason: string };
 
 export const parsed = <T>(value: T): Parsed<T> => ({ ok: true, value });
 export const refused = <T>(reason: string): Parsed<T> => ({ ok: false, reason });

@@ -8,7 +8,8 @@ export type Fields = Record<string, unknown>;
 export function strictJson(value: unknown, allowsBigints = false): string {
   if (isPlainJson(value, 0)) return JSON.stringify(value);
   const encoded = JSON.stringify(value, allowsBigints ? writeBigint : refuseLoss) as
-    string | undefined;
+    | string
+    | undefined;
   if (encoded === undefined) throw new TypeError(`JSON cannot represent ${typeof value}`);
   return encoded;
 }

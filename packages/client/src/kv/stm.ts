@@ -39,7 +39,10 @@ import { Turn } from './turns.js';
  * These checks are part of the commit, so they do not apply to a body that writes nothing.
  */
 export type Isolation =
-  'serializableSnapshot' | 'serializable' | 'repeatableReads' | 'readCommitted';
+  | 'serializableSnapshot'
+  | 'serializable'
+  | 'repeatableReads'
+  | 'readCommitted';
 
 /** Options of `KvClient.stm`. `timeoutMs` applies to each request, not to the whole transaction. */
 export interface StmOptions extends CallSettings {

@@ -131,7 +131,11 @@ export interface NestedOperation<
 
 /** One step of a transaction's branch. */
 export type Operation<Input = Bytes> =
-  PutOperation<Input> | GetOperation | FindOperation | DeleteOperation | NestedOperation<Input>;
+  | PutOperation<Input>
+  | GetOperation
+  | FindOperation
+  | DeleteOperation
+  | NestedOperation<Input>;
 /** The steps of a transaction's branch, in the order in which they run. */
 export type Operations<Input = Bytes> = readonly Operation<Input>[];
 

@@ -3,7 +3,14 @@ import { toText, type ByteString } from '@kv/cli';
 
 /** Text is a `ByteString`; bytes become base64. */
 export type Json =
-  bigint | number | boolean | null | ByteString | Uint8Array | readonly Json[] | JsonObject;
+  | bigint
+  | number
+  | boolean
+  | null
+  | ByteString
+  | Uint8Array
+  | readonly Json[]
+  | JsonObject;
 
 /** Members in order. */
 export class JsonObject {

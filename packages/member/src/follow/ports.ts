@@ -27,7 +27,12 @@ export interface FollowSettings {
  * - `gap`: the revisions that the follower needs next cannot be had through a watch.
  */
 export type FollowErrorKind =
-  'unavailable' | 'credentials' | 'misconfigured' | 'otherCluster' | 'diverged' | 'gap';
+  | 'unavailable'
+  | 'credentials'
+  | 'misconfigured'
+  | 'otherCluster'
+  | 'diverged'
+  | 'gap';
 
 export class FollowError extends Error {
   readonly kind: FollowErrorKind;

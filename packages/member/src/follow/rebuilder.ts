@@ -9,7 +9,8 @@ import { FollowError } from './ports.js';
 
 /** The watch of the staged store, or why there is none and when to try again. */
 export type Rebuilt =
-  { readonly feed: Feed } | { readonly problem: FollowError; readonly pauseMs: number };
+  | { readonly feed: Feed }
+  | { readonly problem: FollowError; readonly pauseMs: number };
 
 export class Rebuilder {
   readonly #parts: FollowerParts;

@@ -41,7 +41,8 @@ export class Retention {
   #surveyDueMs = 0;
   /** The last search for room, if it has found none. */
   #futile:
-    { readonly atMs: number; readonly revision: number; readonly excessBytes: number } | undefined;
+    | { readonly atMs: number; readonly revision: number; readonly excessBytes: number }
+    | undefined;
   /** The limit of which this process has last warned. */
   #warnedOf: HistoryLimit['of'] | undefined;
 

@@ -46,7 +46,12 @@ export type ServiceProblem =
   | 'passwordTooLong';
 
 export type CallProblem =
-  Rejection | RequestProblem | ProposalFailure | ReadFailure | PromotionFailure | ServiceProblem;
+  | Rejection
+  | RequestProblem
+  | ProposalFailure
+  | ReadFailure
+  | PromotionFailure
+  | ServiceProblem;
 
 const WIRE_KEYS = {
   // Rejections by the applier.

@@ -2,7 +2,13 @@
 
 /** A member that is `starting` has its own data, and opens them or waits for a leader. One that is `withdrawn` has lost its WAL while it ran. */
 export type StartPhase =
-  'starting' | 'founding' | 'joining' | 'repairing' | 'restoring' | 'taking-over' | 'withdrawn';
+  | 'starting'
+  | 'founding'
+  | 'joining'
+  | 'repairing'
+  | 'restoring'
+  | 'taking-over'
+  | 'withdrawn';
 
 export interface StartProgress {
   readonly phase: StartPhase;

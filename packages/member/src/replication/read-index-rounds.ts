@@ -16,7 +16,12 @@ import { READ_INDEX_RETRY_MS, WAITING_READS_MAX } from '../ports/request-limits.
 
 /** `sourceUnknown` is the failure of a member that follows another cluster, and cannot learn or reach that cluster's revision. */
 export type ReadFailure =
-  'timedOut' | 'leaderChanged' | 'stopped' | 'tooManyRequests' | 'sourceUnknown' | 'steppedAside';
+  | 'timedOut'
+  | 'leaderChanged'
+  | 'stopped'
+  | 'tooManyRequests'
+  | 'sourceUnknown'
+  | 'steppedAside';
 
 /**
  * A linearizable read that is waiting. Exactly one of the two methods is called. `ready` is called as soon as the read

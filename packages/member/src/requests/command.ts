@@ -192,7 +192,10 @@ export interface FeaturesPurgedCommand {
 }
 
 export type FeatureCommand =
-  FeatureOnCommand | FeatureEntryCommand | FeatureSwitchCommand | FeaturesPurgedCommand;
+  | FeatureOnCommand
+  | FeatureEntryCommand
+  | FeatureSwitchCommand
+  | FeaturesPurgedCommand;
 
 /** The writes that can have an idempotency key. */
 export type KeyableCommand =

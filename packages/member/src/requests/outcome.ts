@@ -121,7 +121,11 @@ export interface NotExecutedOutcome {
 }
 
 export type TxnOpOutcome =
-  PutOutcome | DeleteRangeOutcome | RangeOutcome | TxnOutcome | { readonly type: 'empty' };
+  | PutOutcome
+  | DeleteRangeOutcome
+  | RangeOutcome
+  | TxnOutcome
+  | { readonly type: 'empty' };
 
 export type Outcome =
   | PutOutcome

@@ -20,7 +20,9 @@ export const RequestField = {
 } as const;
 /** The field number of any request. The auth requests have theirs in `auth-codec.ts`, and our own features in `features/`. */
 export type RequestField =
-  (typeof RequestField)[keyof typeof RequestField] | AuthField | FeatureField;
+  | (typeof RequestField)[keyof typeof RequestField]
+  | AuthField
+  | FeatureField;
 
 export const HEADER_FIELD = 100;
 

@@ -30,7 +30,11 @@ export interface Downgrade {
  * member.
  */
 export type MembershipProblem =
-  'memberNotFound' | 'memberExists' | 'peerUrlExists' | 'notLearner' | 'tooManyLearners';
+  | 'memberNotFound'
+  | 'memberExists'
+  | 'peerUrlExists'
+  | 'notLearner'
+  | 'tooManyLearners';
 
 /** The members of a cluster, and the ids of those that it has removed. */
 export interface Roster {

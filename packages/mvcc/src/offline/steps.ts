@@ -4,7 +4,15 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 /** A phase of the procedure that is about to begin, or a change to the file system that is about to be made. */
 export interface Step {
   readonly call:
-    'check' | 'build' | 'verify' | 'mkdir' | 'copy' | 'write' | 'sync' | 'rename' | 'remove';
+    | 'check'
+    | 'build'
+    | 'verify'
+    | 'mkdir'
+    | 'copy'
+    | 'write'
+    | 'sync'
+    | 'rename'
+    | 'remove';
   readonly path: string;
   /** The target of a rename or a copy. */
   readonly to?: string;

@@ -137,7 +137,8 @@ export class World {
       () => this.#crashMembers(this.cluster.members),
     ];
     let backup:
-      { readonly disks: ClusterSnapshot; readonly rewind: (() => void) | undefined } | undefined;
+      | { readonly disks: ClusterSnapshot; readonly rewind: (() => void) | undefined }
+      | undefined;
     for (let step = 0; step < STEP_COUNT; step++) {
       await model.step?.();
       await this.cluster.advance(Math.floor(this.random() * 1_000));

@@ -11,7 +11,14 @@ import type { FileHandle, FileSystem, OpenMode } from '../file-system.js';
 import { SimulatedFile } from './simulated-file.js';
 
 export type DiskOperation =
-  'open' | 'read' | 'write' | 'truncate' | 'sync' | 'rename' | 'remove' | 'syncDirectory';
+  | 'open'
+  | 'read'
+  | 'write'
+  | 'truncate'
+  | 'sync'
+  | 'rename'
+  | 'remove'
+  | 'syncDirectory';
 
 /** What of the un-synced writes survives: nothing, all, sectors at random, or a prefix cut at any byte. */
 export type CrashPolicy = 'none' | 'all' | 'sectors' | 'prefix';

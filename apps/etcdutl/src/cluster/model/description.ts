@@ -113,7 +113,8 @@ export interface Description {
   readonly ssh?: SshLogin | undefined;
   /** An adopted backup that `isPlain` stays unencrypted. */
   readonly backup?:
-    { readonly target: string; readonly recipient: string; readonly isPlain?: true } | undefined;
+    | { readonly target: string; readonly recipient: string; readonly isPlain?: true }
+    | undefined;
   readonly restore?: Restore | undefined;
   /** The records of the clusters that a restore or a recovery has replaced, as `formatSupersession` writes them. */
   readonly supersedes?: readonly string[] | undefined;

@@ -29,7 +29,11 @@ export interface Peer {
 /** Something on the machine that keeps the member, or its backup, from working. */
 export interface MachineProblem {
   readonly code:
-    'data-mount-missing' | 'backup-mount-missing' | 'backup-failing' | 'foreign-data' | 'exited';
+    | 'data-mount-missing'
+    | 'backup-mount-missing'
+    | 'backup-failing'
+    | 'foreign-data'
+    | 'exited';
   /** A clause that names the fact, such as "/mnt/backup is not mounted". It has no advice. */
   readonly text: string;
 }

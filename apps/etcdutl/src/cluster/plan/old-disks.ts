@@ -81,7 +81,8 @@ export const argumentsFor = ({ member, isFormer, store }: OldDisk): string =>
 
 /** How many keys the disk has lost writes of, or why that is not known. */
 export type Loss =
-  { readonly keys: number; readonly wasSalvaged?: boolean } | { readonly doubt: string };
+  | { readonly keys: number; readonly wasSalvaged?: boolean }
+  | { readonly doubt: string };
 
 export function lostWritesFinding(dir: string, disk: OldDisk, loss: Loss): Finding {
   const { member, isFormer, store } = disk;

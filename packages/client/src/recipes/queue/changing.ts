@@ -31,7 +31,8 @@ export interface Located {
 
 /** What the keys with a job's name say of a job in the queue. A job that waits for a retry looks active here. */
 function placeOf([value, held, item, delay, counter, front, back, note]: Found):
-  Located | undefined {
+  | Located
+  | undefined {
   const ticket = front ?? back;
   if (value !== undefined && ticket !== undefined) {
     const place = front === undefined ? Lane.back : Lane.front;

@@ -258,7 +258,8 @@ export class Consumer {
     if (claim !== undefined) then.push(claim.step(false));
     const size = { endingCount, claimCount: claim?.candidates.length ?? 0 };
     let response:
-      { readonly revision: number; readonly results: readonly StepResult[] } | undefined;
+      | { readonly revision: number; readonly results: readonly StepResult[] }
+      | undefined;
     let isUnsure = false;
     this.#slots.requestSent(size);
     try {

@@ -102,7 +102,8 @@ export interface StoredSchedule {
   readonly key: string;
   readonly revision: number;
   readonly timetable:
-    { readonly cron: string; readonly timeZone: string } | { readonly everySeconds: number };
+    | { readonly cron: string; readonly timeZone: string }
+    | { readonly everySeconds: number };
   readonly lastRun: Date | undefined;
   /** The next tick by the timetable and the clock of the replica that wrote last. */
   readonly nextRun: Date | undefined;

@@ -2,7 +2,8 @@
 
 /** A timetable as it is stored. A cron expression is read in the time zone, and an interval counts from 1970. */
 export type TimetableSpec =
-  { readonly cron: string; readonly timeZone: string } | { readonly everySeconds: number };
+  | { readonly cron: string; readonly timeZone: string }
+  | { readonly everySeconds: number };
 
 export interface Timetable {
   readonly spec: TimetableSpec;

@@ -28,7 +28,8 @@ export interface BidiAuditRule extends AuditRule {
 
 /** With `all`, the start and the end of each stream are recorded. These two records list no keys or names. */
 export type ServerStreamAuditRule =
-  BidiAuditRule | { readonly record: 'all'; readonly subjects: 'none' };
+  | BidiAuditRule
+  | { readonly record: 'all'; readonly subjects: 'none' };
 
 export const NO_SUBJECTS: AuditSubjects = { ranges: [], names: [] };
 

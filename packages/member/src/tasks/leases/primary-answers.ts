@@ -9,7 +9,11 @@ import type { LeaseEngine } from './lease-engine.js';
 
 /** The reason why a renewal or TTL request failed. */
 export type LeaseProblem =
-  'notPrimaryLessor' | 'waitAppliedIndexTimeout' | 'timedOut' | 'noLeader' | 'leaderChanged';
+  | 'notPrimaryLessor'
+  | 'waitAppliedIndexTimeout'
+  | 'timedOut'
+  | 'noLeader'
+  | 'leaderChanged';
 
 export type LeaseAnswer<T> =
   | { readonly type: 'known'; readonly value: T }

@@ -31,7 +31,8 @@ export interface MemberProcess {
   readonly id: string;
   /** Returns undefined while the process runs. */
   exit():
-    { readonly isClean: boolean; readonly isRemoved: boolean; readonly reason: string } | undefined;
+    | { readonly isClean: boolean; readonly isRemoved: boolean; readonly reason: string }
+    | undefined;
   stop(): Promise<void>;
 }
 
