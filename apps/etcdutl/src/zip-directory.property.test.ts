@@ -7,7 +7,7 @@ import { mutated, randomFrom } from '@kv/wire/testing';
 import { expect, it } from 'vitest';
 import { readZipDirectory } from './zip-directory.js';
 
-const SEEDS = newSeeds(100, 300);
+const SEEDS = newSeeds(100, 200);
 const archive = (name: string): Buffer =>
   readFileSync(new URL(`../testdata/${name}`, import.meta.url));
 

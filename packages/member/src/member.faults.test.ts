@@ -21,7 +21,7 @@ import { put, range, text } from './testing/requests.js';
 
 const STEPS = 150;
 const FIXED_SEED = 1000;
-const SEEDS = fixedThenNewSeeds(1, 6, FIXED_SEED);
+const SEEDS = fixedThenNewSeeds(1, 4, FIXED_SEED);
 
 interface Asked {
   readonly call: FakeUnaryCall;

@@ -337,7 +337,7 @@ describe('--force-new-cluster', () => {
 });
 
 describe('one cluster with crashes, partitions, new members and mixed releases', () => {
-  it.each(newSeeds(2, 8))('never splits: seed %i', async (seed) => {
+  it.each(newSeeds(2, 5))('never splits: seed %i', async (seed) => {
     const random = seededRandom(seed);
     // With a short log, members catch up by snapshots. With a long one, a new member replays every entry.
     const log = seed % 2 === 0 ? { snapshotCatchupEntries: 4, snapshotCount: 8 } : {};

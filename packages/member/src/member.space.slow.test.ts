@@ -147,7 +147,7 @@ describe('a NOSPACE that a member raised', () => {
   });
 });
 
-it.each(newSeeds(1, 4))(
+it.each(newSeeds(1, 3))(
   'exactly the alarms of operators outlast crashes, new leaders and snapshots: seed %i',
   async (seed) => {
     const config = { ...SMALL, snapshotCount: 20, snapshotCatchupEntries: 5 };

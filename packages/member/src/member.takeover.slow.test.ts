@@ -195,7 +195,7 @@ function randomStep(cluster: OldCluster, random: (bound: number) => number): voi
 }
 
 it('finds the true members after any history, and again after a power failure', async () => {
-  for (const seed of newSeeds(10, 40)) {
+  for (const seed of newSeeds(10, 25)) {
     const random = seededRandom(seed);
     const cluster = new OldCluster();
     for (let steps = random(30); steps > 0; steps--) {

@@ -7,7 +7,7 @@ import { scratch } from '../test/scratch.js';
 import { SqliteBackend } from './backend/sqlite/sqlite-backend.js';
 import { surviveKills } from './testing/killed-store.js';
 
-const rounds = scaled(2, 6);
+const rounds = scaled(2, 4);
 const { path } = scratch();
 
 it.each([

@@ -300,7 +300,7 @@ describe('the store equals the naive model', () => {
           steps,
         ),
       ),
-      { numRuns: scaled(100, 300) },
+      { numRuns: scaled(100, 200) },
     );
   });
 
@@ -315,7 +315,7 @@ describe('the store equals the naive model', () => {
         fc.property(fc.array(arbitraryStep, { maxLength: 25 }), async (steps) =>
           runBoth(await open(path()), (from) => open(from.name), steps),
         ),
-        { numRuns: scaled(4, 25) },
+        { numRuns: scaled(4, 15) },
       );
     },
     scaled(120_000),

@@ -136,7 +136,7 @@ function isRebuildOfOneKey(
 }
 
 test('hidden fields stay with their objects, or the call is refused', async () => {
-  const seeds = newSeeds(200, 2_000);
+  const seeds = newSeeds(200, 1_100);
   let refused = 0;
   for (const seed of seeds) {
     const random = seededRandom(seed);

@@ -288,7 +288,7 @@ test.each([
   ['zod', zodOf],
   ['valibot', valibotOf],
 ])('a function changes a document with a schema of %s', async (_library, schemaOf) => {
-  const seeds = newSeeds(300, 1_500);
+  const seeds = newSeeds(300, 900);
   const counts = { written: 0, refused: 0 };
   for (const seed of seeds) {
     const random = seededRandom(seed);

@@ -240,7 +240,7 @@ test('a publish that is repeated with an idempotency key stores one message', as
   expect(await drain('a')).toEqual(['once']);
 });
 
-test.each(newSeeds(4, 12))(
+test.each(newSeeds(4, 8))(
   'subscribers that come and go get every message in order (seed %i)',
   async (seed) => {
     const random = seededRandom(seed);

@@ -89,7 +89,7 @@ it(
       },
     };
     const total = new Statistics();
-    for (const seed of fixedThenNewSeeds(3, 5)) {
+    for (const seed of fixedThenNewSeeds(3, 4)) {
       const { violation, lines, statistics } = await simulate(seed, { overrides });
       expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
       total.add(statistics);

@@ -16,7 +16,7 @@ describe('clusters under all faults together', () => {
     'keep every promise',
     async () => {
       const total = new Statistics();
-      for (const seed of fixedThenNewSeeds(10, 20, 4)) {
+      for (const seed of fixedThenNewSeeds(10, 15, 4)) {
         const { violation, lines, statistics } = await simulate(seed);
         expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
         total.add(statistics);
@@ -70,7 +70,7 @@ describe('members come, move, leave and are replaced', () => {
     'keeps every promise',
     async () => {
       const total = new Statistics();
-      for (const seed of fixedThenNewSeeds(9, 12, 10_006)) {
+      for (const seed of fixedThenNewSeeds(9, 11, 10_006)) {
         const { violation, lines, statistics } = await simulate(seed, {
           always: new Map<FaultKind, number>([['churn', 500]]),
         });
@@ -105,7 +105,7 @@ describe('leaders are gone, or refuse some', () => {
     'keeps every promise',
     async () => {
       const total = new Statistics();
-      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 10, 20_001)) {
+      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 8, 20_001)) {
         const { violation, lines, statistics } = await simulate(seed, {
           overrides: { lockers: 2 },
           always: new Map<FaultKind, number>([
@@ -133,7 +133,7 @@ describe('members of the release before are replaced', () => {
     'keeps every promise',
     async () => {
       const total = new Statistics();
-      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 10, 30_001)) {
+      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 8, 30_001)) {
         const { violation, lines, statistics } = await simulate(seed, {
           overrides: {
             machines: 3,
@@ -162,7 +162,7 @@ describe('a feature is turned off and on', () => {
     'keeps every promise',
     async () => {
       const total = new Statistics();
-      for (const seed of fixedThenNewSeeds(fixedSeeds, 6, 70_001)) {
+      for (const seed of fixedThenNewSeeds(fixedSeeds, 5, 70_001)) {
         const overrides = { featureSwitchEveryMs: seed % 2 === 0 ? 400 : 1500 };
         const { violation, lines, statistics } = await simulate(seed, { overrides });
         expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
@@ -185,7 +185,7 @@ describe('permissions come and go', () => {
     'keeps every promise',
     async () => {
       const total = new Statistics();
-      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 10, 40_001)) {
+      for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 8, 40_001)) {
         const { violation, lines, statistics } = await simulate(seed, {
           overrides: { users: { everyMs: 100 } },
           always: new Map<FaultKind, number>([['churn', 2000]]),

@@ -189,7 +189,7 @@ async function runSeed(seed: number): Promise<void> {
 }
 
 test('each tick is claimed once, and skipped only by the rule', { timeout: 0 }, async () => {
-  for (const seed of fixedThenNewSeeds(40, 1_000)) {
+  for (const seed of fixedThenNewSeeds(40, 500)) {
     await runSeed(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
     });

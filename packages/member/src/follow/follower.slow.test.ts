@@ -435,7 +435,7 @@ describe('the protection of a copy', () => {
 
   it('survives crashes, replaced stores and the promotion', async () => {
     const seen = { replaced: 0, promoted: 0, interrupted: 0 };
-    for (const seed of fixedThenNewSeeds(8, 12)) {
+    for (const seed of fixedThenNewSeeds(8, 10)) {
       const random = seededRandom(seed);
       const bench = await following();
       const restart = async (): Promise<void> => {

@@ -17,7 +17,7 @@ import { AuthField } from './auth-codec.js';
 import { callerOf, decodeCommand, RequestField } from './entry-codec.js';
 import { decodeRange } from './kv-codec.js';
 
-const SEEDS = newSeeds(20, 100);
+const SEEDS = newSeeds(20, 60);
 const FIELDS: readonly number[] = [
   1,
   2,

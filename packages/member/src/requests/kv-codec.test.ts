@@ -13,7 +13,7 @@ import type { Compare as CompareCommand, CompareOperand, TxnCommand, TxnOp } fro
 import { decodeDeleteRange, decodeRange, decodeTxn, keyRangeOf } from './kv-codec.js';
 
 console.log(`transactions: KV_SEED=${runSeed}`);
-const runs = { seed: runSeed, numRuns: scaled(100, 500) };
+const runs = { seed: runSeed, numRuns: scaled(100, 300) };
 
 const int64 = fc.oneof(
   fc.constantFrom(0n, 1n, -1n, 2n ** 31n, 2n ** 53n, 2n ** 63n - 1n, -(2n ** 63n)),

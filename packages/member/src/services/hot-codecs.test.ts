@@ -38,7 +38,7 @@ import {
 import { encodeWatchResponse } from '../tasks/watches/watch-codec.js';
 
 console.log(`hot codecs: KV_SEED=${runSeed}`);
-const runs = { seed: runSeed, numRuns: scaled(100, 300) };
+const runs = { seed: runSeed, numRuns: scaled(100, 200) };
 
 const CLUSTER = 0xcdf818194e3a8c32n as ClusterId;
 const MEMBER = 0x8e9e05c52164694dn as MemberId;

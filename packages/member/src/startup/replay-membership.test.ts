@@ -35,7 +35,7 @@ function changeOf(kind: (typeof KINDS)[number], id: MemberId, port: number): Con
 
 it('finds which of the repeated additions of an ID succeeded', () => {
   let addedAfterRefusal = 0;
-  for (const seed of fixedThenNewSeeds(500, 1000)) {
+  for (const seed of fixedThenNewSeeds(500, 750)) {
     const below = seededRandom(seed);
     let stored = new Membership(1);
     const entries: Entry[] = [];

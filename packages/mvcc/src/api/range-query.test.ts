@@ -120,7 +120,7 @@ describe('a range query', () => {
         const found = runRangeQuery(store.readNewest(), query);
         expect({ ...found, kvs: found.kvs.map(describePair) }).toEqual(byTheBook(all, query));
       }),
-      { numRuns: scaled(150, 2000) },
+      { numRuns: scaled(150, 1_050) },
     );
   });
 

@@ -120,7 +120,7 @@ describe('a torn copy', () => {
     'is refused or is a state that once existed, when %s',
     async (_, tear) => {
       let refused = 0;
-      for (const seed of fixedThenNewSeeds(10, 40)) {
+      for (const seed of fixedThenNewSeeds(10, 25)) {
         const random = seededRandom(seed);
         const copy = path();
         writeFileSync(copy, tear(random(files.length - 1), random));

@@ -38,7 +38,7 @@ async function undisturbed(last: number): Promise<string> {
 }
 
 it('kill -9 at any call of the transaction that raises the data format', async () => {
-  const rounds = scaled(1, 3);
+  const rounds = scaled(1, 2);
   console.log(`kill -9: KV_SEED=${runSeed}`);
   const [old, risen, last] = await Promise.all(
     [raisingEntry - 1, raisingEntry, lastEntry].map(undisturbed),

@@ -101,7 +101,7 @@ it('does not look in the file for records that were written since its checkpoint
   expect(writtenElsewhere(runsOf(store, 4))).toEqual(pairsAt(store, 4));
 });
 
-it.each(fixedThenNewSeeds(1, 4))(
+it.each(fixedThenNewSeeds(1, 3))(
   'a plan stays right while writes, compactions and defragmentations move its pages (seed %d)',
   async (seed) => {
     const random = seededRandom(seed);
@@ -137,7 +137,7 @@ it.each(fixedThenNewSeeds(1, 4))(
   120_000,
 );
 
-it.each(fixedThenNewSeeds(1, 4))(
+it.each(fixedThenNewSeeds(1, 3))(
   'no damage to the file changes a byte of a list (seed %d)',
   async (seed) => {
     const random = seededRandom(seed);

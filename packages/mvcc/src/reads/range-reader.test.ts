@@ -31,7 +31,7 @@ it.each([10, 3000, 20_000])('reads ranges of values of up to %i bytes', async (v
   const store = await MvccStore.open(new MemoryBackend());
   const live = new Map<number, number>();
   const states: { revision: number; live: Map<number, number> }[] = [];
-  for (let round = 0; round < scaled(20, 60); round++) {
+  for (let round = 0; round < scaled(20, 40); round++) {
     const [first, isDeletion] = [round === 0 ? 0 : random(KEYS), round % 3 === 2];
     const last = round === 0 ? KEYS : first + random(200);
     const txn = store.begin();

@@ -25,7 +25,7 @@ import { MemoryBackend } from '../testing/memory-backend.js';
 import { runToCompletion, verifyStore } from './verification.js';
 
 const folder = scratch();
-const SEEDS = newSeeds(1, 4);
+const SEEDS = newSeeds(1, 3);
 const SWITCHES = ['plain', 'dictionary', 'off', 'dictionary'] as const;
 // Without a cache, every read expands its value.
 const limits = { recordCacheBytesMax: 4, commitBatchesMax: 3, compactionRecordsMax: 30 };

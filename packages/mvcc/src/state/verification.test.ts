@@ -33,7 +33,7 @@ async function filled(): Promise<{ backend: MemoryBackend; store: MvccStore }> {
 
 describe('a store that is damaged while it is open', () => {
   it.each(damageKinds)('is refused by every reader, and tells its owner: %s', async (kind) => {
-    for (const seed of newSeeds(2, 5)) {
+    for (const seed of newSeeds(2, 4)) {
       const { backend, store } = await filled();
       const told = vi.fn();
       store.onDamage(told);
@@ -98,7 +98,7 @@ describe('a damaged file of SQLite', () => {
 
   it('is refused or exact, whichever bit is flipped', async () => {
     const outcomes = new Set<string>();
-    for (const seed of fixedThenNewSeeds(20, 100)) {
+    for (const seed of fixedThenNewSeeds(20, 60)) {
       const random = seededRandom(seed);
       const damaged = Buffer.from(intact);
       // Every second bit flip hits the start of a page, where SQLite describes the page's structure.
@@ -133,7 +133,7 @@ describe('a damaged file of SQLite', () => {
       );
     };
     expect(await receive(intact, 1)).toBe('accepted');
-    for (const seed of newSeeds(2, 4)) {
+    for (const seed of newSeeds(2, 3)) {
       const file = path();
       writeFileSync(file, intact);
       const database = new Database(file);

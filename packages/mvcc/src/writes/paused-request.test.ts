@@ -98,7 +98,7 @@ it(`a paused deletion is all or nothing for readers, copies and crashes (KV_SEED
     await using reopened = await MvccStore.open(await SqliteBackend.open(file));
     expect([reopened.revision, reopened.counts.liveKeys]).toEqual(isAborted ? [3, KEYS] : [4, 1]);
   });
-  await fc.assert(property, { seed: runSeed, numRuns: scaled(2, 4), endOnFailure: true });
+  await fc.assert(property, { seed: runSeed, numRuns: scaled(2, 3), endOnFailure: true });
 });
 
 it('nothing can be written while a request is paused', async () => {

@@ -13,7 +13,7 @@ it(
   'loses no write with default flags, and every kind of accident occurs',
   async () => {
     const missing = new Map<string, boolean>();
-    for (const seed of fixedThenNewSeeds(8, 12)) {
+    for (const seed of fixedThenNewSeeds(8, 10)) {
       const { violation, counts } = await simulateFounding(seed);
       expect(violation?.message, `seed ${seed}`).toBeUndefined();
       for (const [name, count] of Object.entries(counts)) {

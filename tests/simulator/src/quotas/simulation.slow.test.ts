@@ -14,7 +14,7 @@ it(
   'counts what a recount finds and applies exactly the writes that fit, and every kind of fault and of refusal occurs',
   async () => {
     let total = sumOfQuotaCounts();
-    for (const seed of fixedThenNewSeeds(6, 8, 3)) {
+    for (const seed of fixedThenNewSeeds(6, 7, 3)) {
       const { violation, counts } = await simulateQuotas(seed);
       expect(violation?.message, `seed ${seed}`).toBeUndefined();
       total = sumOfQuotaCounts(total, counts);

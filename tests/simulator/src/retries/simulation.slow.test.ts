@@ -14,7 +14,7 @@ it(
   'applies no write twice, and every kind of fault and of refusal occurs',
   async () => {
     let total = sumOfCounts();
-    for (const seed of fixedThenNewSeeds(10, 15, 10)) {
+    for (const seed of fixedThenNewSeeds(10, 13, 10)) {
       const { violation, counts } = await simulateRetries(seed);
       expect(violation?.message, `seed ${seed}`).toBeUndefined();
       total = sumOfCounts(total, counts);

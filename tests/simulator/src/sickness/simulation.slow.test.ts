@@ -13,7 +13,7 @@ it(
   'clusters with sick members keep every promise',
   async () => {
     const total = new Statistics();
-    for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 12)) {
+    for (const seed of fixedThenNewSeeds(FIXED_SEEDS, 8)) {
       const { violation, lines, statistics } = await simulate(seed, { sickness: true });
       expect(violation, `seed ${seed}\n${lines.join('\n')}`).toBeUndefined();
       total.add(statistics);

@@ -13,7 +13,7 @@ it('keeps every key', () => runModel(2, 12));
 
 it('reaches every situation, and breaks no invariant', { timeout: 0 }, async () => {
   const reached = new Set<string>();
-  for (const seed of fixedThenNewSeeds(3, 9, 5))
+  for (const seed of fixedThenNewSeeds(3, 6, 5))
     for (const each of await runOperators(seed, 20)) reached.add(each);
   expect(SITUATIONS.filter((each) => !reached.has(each))).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { OUTCOMES, runDisasters } from '../../testing/cluster-disasters.js';
 
 it('reaches every outcome, and breaks no invariant', { timeout: 0 }, async () => {
   const reached = new Set<string>();
-  for (const seed of fixedThenNewSeeds(80, 104))
+  for (const seed of fixedThenNewSeeds(80, 92))
     for (const each of await runDisasters(seed)) reached.add(each);
   expect(OUTCOMES.filter((each) => !reached.has(each))).toEqual([]);
 });

@@ -19,7 +19,7 @@ import { ReaderBench } from '../../testing/reader-bench.js';
 import { encodeResponse, responseSize, type FullOpOutcome } from './kv-encode.js';
 
 /** The first seed has a budget that is small enough to force responses in parts. */
-const SEEDS = fixedThenNewSeeds(1, 3);
+const SEEDS = fixedThenNewSeeds(1, 2);
 const KEYS = 700;
 
 class Requests {

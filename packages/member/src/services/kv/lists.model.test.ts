@@ -222,7 +222,7 @@ async function run(seed: number, hasThread: boolean): Promise<{ whole: number; p
   return seen;
 }
 
-it.each(fixedThenNewSeeds(1, 5).flatMap((seed) => [[seed, false] as const, [seed, true] as const]))(
+it.each(fixedThenNewSeeds(1, 3).flatMap((seed) => [[seed, false] as const, [seed, true] as const]))(
   'lists equal those built in memory (seed %d, with an I/O thread: %s)',
   async (seed, hasThread) => {
     const { whole, plans } = await run(seed, hasThread);

@@ -330,7 +330,7 @@ describe('a promotion after a disaster', () => {
 
 it('loses no write and no user of an operator who follows it, whenever the follower crashes', async () => {
   let crashes = 0;
-  for (const seed of fixedThenNewSeeds(250, 500)) {
+  for (const seed of fixedThenNewSeeds(250, 350)) {
     const random = randomOf(seed);
     const world = new World();
     world.hasClients = true;

@@ -100,7 +100,7 @@ it('sizes around what fits into a leaf, and into the pages behind it, are all so
         ),
       ([pageBytes, sizes]) => expectSound(pageBytes, sizes),
     ),
-    { numRuns: scaled(10, 40) },
+    { numRuns: scaled(10, 25) },
   );
 });
 

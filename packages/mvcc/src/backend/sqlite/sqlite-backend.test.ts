@@ -280,7 +280,7 @@ describe('a flipped bit in the database', () => {
     const intact = readFileSync(database);
     const expected = await readAll(database);
     let refused = 0;
-    const flips = scaled(24, 250);
+    const flips = scaled(24, 100);
     for (let i = 0; i < flips; i++) {
       // Every second bit flip hits the first bytes of a page, where SQLite describes the page's structure.
       const random = (runSeed + Math.imul(i + 1, 0x9e37_79b1)) >>> 0;

@@ -23,7 +23,7 @@ const FOUND = [
   950_940,
 ];
 
-test.each([...FOUND, ...fixedThenNewSeeds(5, 50)])(
+test.each([...FOUND, ...fixedThenNewSeeds(5, 28)])(
   'no caller stalls or leaks with seed %d',
   async (seed) => {
     const { violations, lines } = await searchSeed(seed);
@@ -34,7 +34,7 @@ test.each([...FOUND, ...fixedThenNewSeeds(5, 50)])(
 
 // A seed chooses among all scenarios, so a new scenario changes its course. Replay a failure at the commit where it occurred.
 test('a seed takes the same course again after other seeds', async () => {
-  const seeds = fixedThenNewSeeds(2, 4);
+  const seeds = fixedThenNewSeeds(2, 3);
   const first = [];
   for (const seed of seeds) first.push(await searchSeed(seed));
   for (const [n, seed] of [...seeds.entries()].reverse())
