@@ -16,6 +16,8 @@ const HEADER_BYTES = 64;
 const LOCATED = ['etcd', 'server', 'engine', 'mvcc'];
 const START = 'start.js';
 const BCRYPT_BINDING = "require('node-gyp-build')(path.resolve(__dirname))";
+/** A bundled module runs only once, even if it throws. So the addon is loaded at each use, and a failed load can be repeated. */
+const LAZY_BCRYPT_BINDING = `new Proxy({}, { get: (_, name) => ${HELD}.addon("bcrypt")[name] })`;
 const ABSENT = '\0absent';
 
 const dist = realpathSync(process.argv[2]);
@@ -85,7 +87,7 @@ function holdModules(onEntry) {
       filter: { code: ['import.meta', BCRYPT_BINDING] },
       handler(original, path) {
         if (slashed(path).endsWith('/bcrypt/bcrypt.js'))
-          return original.replace(BCRYPT_BINDING, `${HELD}.addon("bcrypt")`);
+          return original.replace(BCRYPT_BINDING, LAZY_BCRYPT_BINDING);
         if (path.startsWith('\0') || isThirdParty(path)) return null;
         if (/import\.meta\.(?!url\b)/.test(original)) {
           this.error(

@@ -95,6 +95,13 @@ it.each<[string, () => unknown]>([
   expect(run()).toBe(false);
 });
 
+it('is as readable as the bundle, whatever the umask', () => {
+  const before = process.umask(0o077);
+  compile([]);
+  process.umask(before);
+  expect(fs.statSync(cache).mode).toBe(fs.statSync(script).mode);
+});
+
 it('may be writable by the group that can also write the bundle', () => {
   for (const path of [script, cache]) fs.chmodSync(path, 0o664);
   expect(run()).toBe(true);

@@ -65,7 +65,7 @@ export class CodeCache {
     this.#sourceChecksum = crc32(source, crc32(node));
   }
 
-  /** Returns the cache that belongs to the installation. It is read only if whoever can write it could also change the script. */
+  /** Returns the cache that belongs to the installation. It is read only if every user who can write it could also change the script. */
   static beside(scriptPath: string, source: Uint8Array): CodeCache {
     const script = fs.statSync(scriptPath);
     const isTrusted = ({ uid, gid, mode }: Stats): boolean =>
@@ -124,6 +124,8 @@ function replaceFile(path: string, bytes: Buffer, mode: number): void {
   fs.rmSync(path, { force: true });
   const descriptor = fs.openSync(path, 'wx', mode);
   try {
+    // A strict umask would hide the cache of an installation from the users of its programs.
+    fs.fchmodSync(descriptor, mode);
     fs.writeFileSync(descriptor, bytes);
   } catch (error) {
     // The part that was written would keep the last free space of a full disk.

@@ -2,8 +2,9 @@
  * Writes the code cache beside a bundle, for the Node that runs this and its flags. The build has listed the functions that the program
  * usually runs. They are compiled without running, so the cache depends on no timing, and two builds give the same bytes.
  */
-import { readFileSync } from 'node:fs';
+import { accessSync, constants, readFileSync } from 'node:fs';
 import { Session } from 'node:inspector';
+import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
@@ -15,9 +16,14 @@ const NEWLINE = 0x0a;
 export function rewriteCache(bundle: URL): number {
   const filename = fileURLToPath(bundle);
   try {
+    accessSync(dirname(filename), constants.W_OK);
+    process.stdout.write('Compiling, which can take half a minute.\n');
     compileBundle(filename);
   } catch (error) {
-    process.stderr.write(`Error: cannot write the code cache: ${(error as Error).message}\n`);
+    process.stderr.write(
+      `Error: cannot write the code cache: ${(error as Error).message}\n` +
+        'Run this as a user who can write to the installation. The programs also work without the cache.\n',
+    );
     return 1;
   }
   process.stdout.write(`Wrote ${filename}.cache\n`);

@@ -25,6 +25,9 @@ it.each([
   ['$2b$04', true],
   ['$2x$04', true],
   ['$2y$04', true],
+  ['$2z$04', true],
+  ['$2$04', true],
+  ['$1a$04', true],
   ['$2a$99', false],
   ['$2a$03', false],
   ['$2a$32', false],
@@ -33,4 +36,12 @@ it.each([
 ])('judges a hash that begins with %j', (start, isValid) => {
   const password = Buffer.from('word');
   expect(matches(password, start + hashOf(password, 4, salt).slice(6))).toBe(isValid);
+});
+
+it('ignores a newline after the hash, but needs the whole digest', () => {
+  const password = Buffer.from('word');
+  const hash = hashOf(password, 4, salt);
+  expect(matches(password, `${hash}\n`)).toBe(true);
+  expect(matches(Buffer.from('other'), `${hash}\n`)).toBe(false);
+  expect(matches(password, `${hash.slice(0, -1)}\n`)).toBe(false);
 });

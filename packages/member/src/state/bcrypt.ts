@@ -9,8 +9,11 @@ export const SALT_BYTES = 16;
 const BASE64_DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 const BCRYPT_DIGITS = `./${BASE64_DIGITS.slice(0, -2)}`;
 
-/** A client can store a hash of its own. etcd treats all these versions like 2a. The groups are the cost with the salt, and the digest. */
-const HASH = /^\$2[abxy]\$((?:0[4-9]|[12]\d|3[01])\$[./A-Za-z\d]{22})([./A-Za-z\d]{31})$/;
+/**
+ * A client can store a hash of its own. etcd treats every version up to 2 like 2a, and ignores what follows the digest, such as a newline.
+ * The groups are the cost with the salt, and the digest.
+ */
+const HASH = /^\$[012][^$]?\$((?:0[4-9]|[12]\d|3[01])\$[./A-Za-z\d]{22})([./A-Za-z\d]{31})/;
 
 interface Library {
   hashSync(password: Buffer, settings: string): string;
