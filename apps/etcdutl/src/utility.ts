@@ -1,5 +1,11 @@
 /** What a command of kvutl gets, and how it fails. */
-import { fromText, usageText, type CommandPath, type FlagSet } from '@kv/ctl/grammar';
+import {
+  clearProgress,
+  fromText,
+  usageText,
+  type CommandPath,
+  type FlagSet,
+} from '@kv/ctl/grammar';
 import type { ExitCode, Io } from '@kv/ctl';
 import { ExitError } from '@kv/ctl/internal';
 import { redactUrls } from '@kv/wire';
@@ -50,5 +56,6 @@ export function logTo(
     message,
     ...(pairs.length === 0 ? [] : [`{${pairs.join(', ')}}`]),
   ];
+  clearProgress(io);
   io.stderr(fromText(`${columns.join('\t')}\n`));
 }

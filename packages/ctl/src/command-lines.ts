@@ -18,5 +18,5 @@ export { spanOfPrefix } from './changes/store.js';
 export { propose } from './completion/propose.js';
 export { completionScript } from './completion/scripts.js';
 export { hasClientFile, readClientFile } from './connect/client-file.js';
-export { Progress } from './print/progress.js';
+export { clearProgress, Progress } from './print/progress.js';
 export { table } from './print/table.js';

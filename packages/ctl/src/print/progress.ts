@@ -8,15 +8,23 @@ import type { Io } from '../io.js';
 const INTERVAL_MS = 100;
 const CLEAR_LINE = '\r\x1b[K';
 
+type Terminal = Pick<Io, 'stderr' | 'drawsProgress'>;
+
+const drawn = new WeakSet<Terminal>();
+
+/** Erases the line of progress, if there is one. Call it before printing anything else. */
+export function clearProgress(io: Terminal): void {
+  if (drawn.delete(io)) io.stderr(CLEAR_LINE);
+}
+
 export class Progress implements Disposable {
-  readonly #io: Pick<Io, 'stderr' | 'drawsProgress'>;
+  readonly #io: Terminal;
   #what: ByteString = '';
   #total = 0;
   #done = 0;
   #drawnAtMs = -Infinity;
-  #isDrawn = false;
 
-  constructor(io: Pick<Io, 'stderr' | 'drawsProgress'>) {
+  constructor(io: Terminal) {
     this.#io = io;
   }
 
@@ -34,16 +42,14 @@ export class Progress implements Disposable {
     const nowMs = performance.now();
     if (nowMs - this.#drawnAtMs < INTERVAL_MS) return;
     this.#drawnAtMs = nowMs;
-    this.#isDrawn = true;
+    drawn.add(this.#io);
     // Steps that are repeated count again, so the percentage is capped.
     const percent = Math.min(99, Math.floor((100 * this.#done) / Math.max(1, this.#total)));
     this.#io.stderr(`${CLEAR_LINE}${this.#what}: ${percent}%`);
   }
 
-  /** Erases the line. Call it before printing anything else. It is safe to call this again. */
   clear(): void {
-    if (this.#isDrawn) this.#io.stderr(CLEAR_LINE);
-    this.#isDrawn = false;
+    clearProgress(this.#io);
   }
 
   [Symbol.dispose](): void {
