@@ -410,7 +410,7 @@ const REMARKS: readonly RegExp[] = [
   /^a learner that is joining frees its place|^--join adds the member itself|^A member with --join needs only|^A member that cannot be repaired exits|^It has been removed/,
   /^Nothing repairs it|^Then run kvctl doctor again|^"Save writes that the cluster has lost" in the manual|^[`"]?kvctl salvage|^To found a new, empty cluster instead/,
   /^Wait, and leave|^It continues by itself|^Leave the member running|^Its own report|^The findings about|^First save the data|^Wait for autopilot/,
-  /^"kvctl doctor" shows what|^To see what it waits for|^One that runs says|^It runs, and the leader|^The other members have a quorum/,
+  /^"kvctl doctor" shows what|^To see what it waits for|^A running member reports|^It runs, and the leader|^The other members have a quorum/,
   /^etcd does not respond until|^Two clusters were founded|^Find out which one holds|^Once you have that, follow the finding/,
   /^Move the leadership to|^Writes pause briefly|^Check that the leader can write to the target|^Until that is fixed, take backups/,
   // The operator frees the disk anyway, as the sentence after these advises.

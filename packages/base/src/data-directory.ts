@@ -72,7 +72,8 @@ const TABLE = {
     logRepair: 'set aside',
   },
   'member/wal/*.broken': {
-    holds: 'A copy of an incomplete write at the WAL tail. It was never acknowledged.',
+    holds:
+      'A copy of a segment, from before an incomplete write was cut off its end. With little free space, only that end is kept, as `*.tail.broken`.',
     logRepair: 'set aside',
   },
   'member/wal/*.tmp': {

@@ -11,7 +11,7 @@ import { FINDING_TEXTS } from './tasks/integrity/finding.js';
 const REPLAY_ENTRIES_MIN = 1000;
 
 const UNCONNECTED_HINT =
-  'check that those members run, and that this one can reach their peer URLs. One that runs says at /readyz what it waits for';
+  'check that those members run, and that this one can reach their peer URLs. A running member reports at /readyz what it is waiting for';
 
 export function withdrawnProgress(loss: Error): StartProgress {
   return { phase: 'withdrawn', reason: loss.message, hint: WITHDRAWN_HINT };

@@ -309,7 +309,7 @@ async function openLog(
   if (repair !== undefined) {
     logger.log(
       'warn',
-      'truncated a torn write at the WAL tail: nothing in it had been acknowledged',
+      'truncated a torn write at the WAL tail: no part of it is marked as synced',
       {
         path: repair.file,
         offset: repair.offset,
