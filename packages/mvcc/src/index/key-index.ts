@@ -14,6 +14,7 @@ import { invariant } from '@kv/wire';
 import type { Key, KeyRange } from '../model.js';
 import { rangeEnd, rangeStart } from '../key-range.js';
 import { BlockPool } from './block-pool.js';
+import { CurrentRecords } from './current-records.js';
 import { KeyEntries } from './key-entries.js';
 import { KeyHistories } from './key-history.js';
 import { KeyTree } from './key-tree.js';
@@ -43,6 +44,7 @@ export class KeyIndex {
   readonly #entries = new KeyEntries(this.#pool);
   readonly #histories = new KeyHistories(this.#pool);
   readonly #tree = new KeyTree(this.#pool, this.#entries);
+  readonly #current = new CurrentRecords();
   #revisionsHeld = 0;
   /** The main revision and the sequence number of the newest tombstone that the index has ever had. */
   #deletedMain = 0;
@@ -164,6 +166,11 @@ export class KeyIndex {
   /** Whether `seq` is the sequence number of the key's newest record. */
   isNewest(entry: number, seq: number): boolean {
     return Math.abs(this.#entries.signedSeq(entry)) === seq;
+  }
+
+  /** Whether the record `seq` is known to be a put and the newest record of its key. It needs no lookup, but may return false for one that is. */
+  isKnownCurrent(seq: number): boolean {
+    return this.#current.has(seq);
   }
 
   /** Returns the length of the encoded KeyValue of the key's put `seq`, or 0 if it is unknown. `key-history.ts` says when it is. */
@@ -304,7 +311,7 @@ export class KeyIndex {
     const located = tree.locateNext();
     this.#revisionsHeld++;
     if (located === 0) {
-      const entry = entries.add(tree.probe, main, signedSeq);
+      const entry = this.#addEntry(main, signedSeq, version);
       if (isLive && (created !== main || version !== 1)) {
         entries.setHistory(entry, histories.make(created, version, 0));
       }
@@ -356,7 +363,7 @@ export class KeyIndex {
     const located = this.#tree.locateNext();
     this.#revisionsHeld++;
     if (located === 0) {
-      const entry = this.#entries.add(this.#tree.probe, main, seq);
+      const entry = this.#addEntry(main, seq, 1);
       this.#tree.insertLocated(entry);
       return entry;
     }
@@ -528,6 +535,17 @@ export class KeyIndex {
     });
   }
 
+  /** Allocates the entry of the key that was last looked up. */
+  #addEntry(main: number, signedSeq: number, version: number): number {
+    this.#noteNewest(signedSeq, version);
+    return this.#entries.add(this.#tree.probe, main, signedSeq);
+  }
+
+  /** An index file gives a key's older puts no version. They are left out, because each might allocate a page only to free it again. */
+  #noteNewest(signedSeq: number, version: number): void {
+    if (signedSeq > 0 && version > 0) this.#current.add(signedSeq);
+  }
+
   /** Moves the key's newest revision to the list of its older revisions, and makes the given revision the newest. */
   #append(entry: number, main: number, signedSeq: number, created: number, version: number): void {
     const entries = this.#entries;
@@ -543,6 +561,9 @@ export class KeyIndex {
     histories.setNewest(history, created, version);
     entries.setHistory(entry, history);
     entries.setNewest(entry, main, signedSeq);
+    // Adding comes first, so that a page is not freed and allocated again for each put of a single key.
+    this.#noteNewest(signedSeq, version);
+    if (previousSeq > 0) this.#current.delete(previousSeq);
   }
 
   /**

@@ -141,11 +141,9 @@ export class Compactor {
       if (past) break;
       nextSeq = run.seq + 1;
       examinedBytes += head.tailBytes;
-      const entry = core.index.findBytes(bytes, head.keyStart, head.keyEnd);
-      const known = keptFrom.get(entry);
-      const oldestKept = known ?? core.index.compact(entry, revision);
-      const stays = run.seq >= oldestKept;
-      if (known === undefined && !stays) keptFrom.set(entry, oldestKept);
+      // A key's newest put always stays. If the key had older records, the index dropped them when the first of them was examined.
+      const stays =
+        core.index.isKnownCurrent(run.seq) || this.#compactKey(bytes, head, revision, keptFrom);
       this.#feed(bytes, head, stays);
       if (stays) {
         drop();
@@ -165,6 +163,22 @@ export class Compactor {
     // examined.
     core.group.added(Math.min(changedBytes, examinedBytes));
     return { nextSeq, finished: past };
+  }
+
+  /** Drops the obsolete revisions of the record's key from the index, and returns whether the record stays. */
+  #compactKey(
+    bytes: Uint8Array,
+    head: HeadReader,
+    revision: number,
+    keptFrom: Map<number, number>,
+  ): boolean {
+    const { index } = this.#core;
+    const entry = index.findBytes(bytes, head.keyStart, head.keyEnd);
+    const known = keptFrom.get(entry);
+    const oldestKept = known ?? index.compact(entry, revision);
+    const stays = head.seq >= oldestKept;
+    if (known === undefined && !stays) keptFrom.set(entry, oldestKept);
+    return stays;
   }
 
   #feed(bytes: Uint8Array, head: HeadReader, stays: boolean): void {
