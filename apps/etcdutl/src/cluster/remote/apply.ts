@@ -240,7 +240,9 @@ async function conclude(draft: Draft, description: Description): Promise<Report>
   const lines =
     caStep === undefined
       ? []
-      : [`The members have step ${caStep} of 3 of \`${draft.command('replace-ca')}\`.`];
+      : [
+          `The members have step ${caStep} of 3. The CA is not replaced until \`${draft.command('replace-ca')}\` says so.`,
+        ];
   if (beforeRestore === undefined) return lines;
   return (await survey(draft)).description.beforeRestore === undefined
     ? [...lines, 'The restore is finished. Update your safe copies of the folder.']
