@@ -48,7 +48,7 @@ const SENTENCES: Readonly<Partial<Record<KvError['code'], string>>> = {
     'A member with this peer URL exists already, perhaps from an earlier attempt: see `kvctl member list`.',
   memberNotFound:
     'No member has this id, or it was removed already: `kvctl member list` shows the ids.',
-  compacted: 'That revision has been compacted: ask for a newer one, or leave out --rev.',
+  compacted: 'That revision has been compacted: ask for a newer one, or for the current state.',
 };
 
 const OWN_LIMIT =

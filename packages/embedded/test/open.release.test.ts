@@ -165,6 +165,8 @@ it.each<readonly [object, RegExp]>([
   [{ listen: ['http://127.0.0.1:0'], flags: { 'trusted-ca-file': 'ca' } }, /would serve everybody/],
   [{ listen: ['http://127.0.0.1'] }, /listen-client-urls/],
   [{ flags: { 'force-new-cluster': true } }, /could fork a cluster/],
+  [{ flags: { join: 'http://127.0.0.1:1' } }, /belongs to no other cluster/],
+  [{ flags: { follow: 'http://127.0.0.1:1' } }, /belongs to no other cluster/],
   [{ flags: { 'log-levl': 'warn' } }, /did you mean --log-level/],
 ])('refuses the options %j, and creates nothing', async (options, message) => {
   const dataDir = join(folder(), 'data');

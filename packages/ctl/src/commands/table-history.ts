@@ -41,7 +41,7 @@ const planFlags: readonly FlagSpec[] = [
   string('resume', 'Continue the plan that was saved in this file'),
   bool(
     'rewrite-deleted',
-    'With --resume or in a repeated salvage, write the keys again that have been deleted since an earlier run wrote them',
+    'With --resume, write the keys again that have been deleted since an earlier run wrote them. For salvage, it also allows --create-missing and --overwrite to create keys although an earlier salvage seems to have run',
   ),
   {
     name: 'max-plan-bytes',

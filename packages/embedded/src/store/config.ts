@@ -17,6 +17,7 @@ const REFUSED_FLAGS: readonly (readonly [names: RegExp, reason: string])[] = [
     /^(initial-(cluster|advertise)|discovery|peer-|listen-peer-|strict-reconfig-check$)/,
     'an embedded store has no peers',
   ],
+  [/^(join|follow)(-|$)/, 'an embedded store belongs to no other cluster'],
   [/^(io-threads|enable-pprof)$/, "it affects the application's whole process"],
   [
     /^(config-file|check-config|version|help|h|assume-etcd-stopped|accept-data-difference|enable-console|storage-engine)$/,

@@ -27,7 +27,7 @@ export const MONITORING_FLAGS = [
     name: 'listen-metrics-urls',
     type: 'urls',
     default: '',
-    text: 'Comma-separated additional URLs that serve only /metrics and the health checks. If empty, only the client URLs serve these. Each host must be an IP address or localhost.',
+    text: 'Comma-separated additional URLs that serve only /metrics and the health checks. If empty, only the client URLs serve these. The host of an http or https URL must be an IP address or localhost.',
     fields: { daemon: 'listenMetricsUrls' },
   },
 ] as const;
