@@ -134,3 +134,14 @@ it(
     expect(await metricOf(member, 'kv_server_restart_required')).toBe(1);
   },
 );
+
+it('a member without the addon of bcrypt names it at every call', needs(need.linux()), async () => {
+  const { folder, program } = install();
+  rmSync(join(folder, 'node_modules/bcrypt/prebuilds'), { recursive: true });
+  await using member = await Member.start({ program });
+  for (const name of ['anna', 'ben']) {
+    await expect(
+      member.client.call('Auth/UserAdd', { name, password: 'secret' }, 60_000),
+    ).rejects.toThrow('bcrypt has no addon for this system');
+  }
+});
