@@ -1,12 +1,12 @@
 # Runs a cluster of three members on one machine, for trying the store and for testing applications. It has no TLS and no users.
 #
-# 1. Load the image: docker load --input kv-0.8.0-linux-x64.image.tar
+# 1. Load the image: docker load --input kv-0.9.0-linux-x64.image.tar
 # 2. Start the members: docker compose up
 # 3. Connect to 127.0.0.1:2379, 127.0.0.1:22379 and 127.0.0.1:32379.
 name: etcd
 
 x-member: &member
-  image: localhost/etcd:3.7.1-0.8.0
+  image: localhost/etcd:3.7.1-0.9.0
   restart: on-failure
   stop_grace_period: 30s
   healthcheck:

@@ -118,7 +118,7 @@ spec:
                 topologyKey: topology.kubernetes.io/zone
       containers:
         - name: etcd
-          image: "localhost/etcd:3.7.1-0.8.0"
+          image: "localhost/etcd:3.7.1-0.9.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
