@@ -130,10 +130,10 @@ it.each([
 it.each([
   ['Range', true],
   ['Compact', false],
-])('names --rev for a compacted revision in %s: %s', (method, hasFlag) => {
+])('advises another read for a compacted revision in %s: %s', (method, advises) => {
   const methodPath = `/etcdserverpb.KV/${method}`;
   const hint = remedyOf(new KvError('compacted', 'failed', { outcome: 'definite', methodPath }));
-  expect(hint?.includes('--rev')).toBe(hasFlag);
+  expect(hint?.includes('the current state')).toBe(advises);
 });
 
 it.each([
