@@ -22,7 +22,9 @@ function write(store: MvccStore, numbers: readonly number[]): void {
 }
 
 it('a compaction and a defragmentation write little in each of their turns', async () => {
-  await using store = await MvccStore.open(await SqliteBackend.open(path()));
+  // A writer thread writes earlier slices at its own pace, and those bytes would count for the slice that happens to run then.
+  const backend = await SqliteBackend.open(path(), { threadBytesMin: Infinity });
+  await using store = await MvccStore.open(backend);
   const all = Array.from({ length: keys }, (_, n) => n);
   write(store, all);
   // First make every fifth record obsolete, so that pages are rewritten instead of freed. Then do the same for all the

@@ -23,7 +23,7 @@ class CountingClock extends VirtualClock {
 test('clients that are closed are forgotten when the next one opens', async () => {
   const clock = new CountingClock();
   const member = { name: 'm1', inProcess: new InProcessEndpoint('m1', 'm1:2379') };
-  const clients = new ClusterClients(clock, [member] as never, true);
+  const clients = new ClusterClients(clock, [member] as never, true, 1);
   for (let n = 0; n < 100; n++) await (await clients.open({})).close();
   expect(clock.driverCount).toBe(1);
   await clients.close();
