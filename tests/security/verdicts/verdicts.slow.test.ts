@@ -33,6 +33,9 @@ process.getBuiltinModule('node:module').registerHooks({
 
 type Result = Case & { readonly byEtcd: boolean; readonly byUs: boolean };
 
+const mustAccept = ({ isListedDifference, isRevokedPeer }: Case, byEtcd: boolean): boolean =>
+  (byEtcd || isListedDifference) && !isRevokedPeer;
+
 async function compare(programs: Programs, seeds: readonly number[]): Promise<Result[]> {
   const results: Result[] = [];
   for (let done = 0; done < seeds.length; done += BATCH) {
@@ -41,7 +44,7 @@ async function compare(programs: Programs, seeds: readonly number[]): Promise<Re
     expect([theirs.size, own.size]).toEqual([cases.length, cases.length]);
     // On a busy machine, a starting member's short probe of a peer can time out, which looks like a refusal. A real one repeats.
     const doubted = cases.filter(
-      (each) => theirs.get(each) && !own.get(each) && !each.isRevokedPeer,
+      (each) => mustAccept(each, theirs.get(each) === true) && !own.get(each),
     );
     if (doubted.length > 0) {
       const again = await ask(programs, cases);
@@ -58,8 +61,7 @@ async function compare(programs: Programs, seeds: readonly number[]): Promise<Re
   return results;
 }
 
-const isWrong = ({ byEtcd, byUs, isListedDifference, isRevokedPeer }: Result): boolean =>
-  byUs !== ((byEtcd || isListedDifference) && !isRevokedPeer);
+const isWrong = (result: Result): boolean => result.byUs !== mustAccept(result, result.byEtcd);
 
 function countsOf(results: readonly Result[]) {
   const refused = results.filter(({ byEtcd, byUs }) => !byEtcd && !byUs);
