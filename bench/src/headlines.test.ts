@@ -28,8 +28,8 @@ const anchorOf = (section: string): string =>
     .toLowerCase();
 const numberOf = (figure: string): number => Number(figure.replaceAll(',', ''));
 
-test('the README shows five figures, with a loss among them', () => {
-  expect(headlines).toHaveLength(5);
+test('the README shows seven figures, with a loss among them', () => {
+  expect(headlines).toHaveLength(7);
   expect(headlines.map(({ verdict }) => verdict).join()).toContain('worse');
 });
 
