@@ -7,6 +7,11 @@ it.each([
   ['id 0123abcd  at 2', 'id 4567890 at 2'],
   ['2030-01-31 12:00:07 UTC', '2027-02-03 04:05:06 UTC'],
   ['by 2030-01-31T12:00:07.120Z', 'by 2027-02-03T04:05:06Z'],
+  [
+    'revision 5, by 2030-01-31T12:00:07.120Z: deleted',
+    'revision 5, by 2027-02-03T04:05:06Z: deleted',
+  ],
+  ['revision 5, by 2030-01-31T12:00:07.120Z: deleted', 'revision 5: deleted'],
   ['took 1.5ms for 20 kB', 'took 2s for 1.1 MB'],
   ['+-----+', '+---------+'],
   ['...\nb\n...', 'b'],

@@ -14,6 +14,8 @@ const OMITTED = '...';
 
 /** Each pair has a pattern for a part of the shown text, and one for what a run may print in its place, if that is another. */
 const VARYING: readonly (readonly [RegExp, RegExp?])[] = [
+  // A revision has no time until the leader has recorded one, and a fast machine reads the revision before that.
+  [/, by \S+Z/, /(?:, by \S+Z)?/],
   // Dates and times.
   [/\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d:\d\d(?:\.\d+)?)?|\d{8}T\d{6}/],
   // A shown ID needs a letter, because otherwise a revision would count as one. Leading zeros of an ID are not printed.
